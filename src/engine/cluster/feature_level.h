@@ -54,6 +54,8 @@ inline constexpr FeatureLevel relay_feature_level = 16;
 inline constexpr FeatureLevel filled_replicas_feature_level = 17;
 /// Entries of a GroupSet carry the level at which they were proposed. The setting `clock_tolerance_seconds`.
 inline constexpr FeatureLevel stamped_entries_feature_level = 18, clocks_feature_level = 18;
+/// Costly commands of Redis end their entry, and ranges of sorted sets are removed at a lower cost.
+inline constexpr FeatureLevel long_commands_feature_level = 18;
 inline constexpr FeatureLevel newest_feature_level = 18;
 
 }  // namespace asterism

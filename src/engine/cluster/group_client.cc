@@ -194,6 +194,7 @@ Task<Result<Bytes>> GroupClient::serve_ask(RpcRequest request) {
   const ShardId id{in.varint()};
   if (!host_.is_leader(id)) co_return fail(ErrorCode::not_leader, "group {} is led elsewhere", id);
   CO_TRY_STATUS(co_await host_.read_barrier(id));
+  co_await host_.between_entries(id);
   const GroupInfo* group = cluster_.groups().find(id);
   if (group == nullptr) co_return fail(ErrorCode::not_found, "there is no group {}", id);
   const auto answer = answers_.find(group->scope.substr(0, group->scope.find('/')));

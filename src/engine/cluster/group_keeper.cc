@@ -123,6 +123,7 @@ void GroupKeeper::begin(const GroupInfo& group, bool lost) {
   Past past = group.replicas == std::vector{self_} ? Past::only_replica : Past::unknown;
   if (group.made > started_at_) past = Past::none;
   if (lost) past = group.replicas == std::vector{self_} ? Past::behind_damage : Past::lost;
+  const ChargedTo service(executor_.meter(), machines->account);
   Status added = host_.add_group(group.id, std::move(first), machines->open(group), past);
   if (!added) return log_.error("group {} of {} does not start: {}", group.id, group.scope, added.error().to_string());
   open_[group.id] = machines;

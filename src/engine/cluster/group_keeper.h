@@ -24,6 +24,8 @@ class GroupKeeper {
     /// Called once, when the node knows everything that was agreed on before it started: groups that do not lie here
     /// by then ended while it was down, and what is stored of them can go. May be empty.
     std::function<void()> remove_ended = {};
+    /// The work of the groups is charged to it.
+    LoopAccount account = thread_work.account;
   };
 
   /// All must outlive it.

@@ -53,6 +53,8 @@ Task<Result<Bytes>> GroupVerifier::serve_digest(RpcRequest request) {
   host_.at_index(group, wanted, freeze);
   group::LogIndex seen;
   for (Instant until = executor_.now() + standstill_max; !work;) {
+    co_await host_.between_entries(group);
+    if (work) break;
     const group::StoredMap* map = host_.stored_map(group);
     if (in.failed() || map == nullptr) co_return fail(ErrorCode::not_found, "the group does not run there");
     if (wanted.value == 0 || map->applied() == wanted) {

@@ -423,6 +423,7 @@ void Member::stop() {
   metadata.stop();
   if (group_repair_) group_repair_->stop();
   rpc.stop();
+  host.stop_applying();
 }
 
 }  // namespace asterism

@@ -224,7 +224,7 @@ void Rpc::stop() {
 
 void Rpc::handle(RpcMethod method, Handler handler) {
   ASSERT(!handlers_.contains(method));
-  handlers_[method] = std::move(handler);
+  handlers_[method] = {.handler = std::move(handler), .account = thread_work.account};
 }
 
 Status Rpc::listen(const Address& address) {
@@ -257,6 +257,7 @@ Rpc::Peer* Rpc::find_or_open(NodeId node, RpcPriority priority) {
   const auto address = addresses_.find(node);
   if (address == addresses_.end()) return nullptr;
   Peer& peer = *(peers_[{node, lane}] = std::make_unique<Peer>(node, lane, address->second, executor_));
+  const ChargedTo no_service(executor_.meter(), 0);
   peer.tasks.spawn(peer_loop(peer));
   return &peer;
 }
@@ -390,7 +391,11 @@ void Rpc::send_to_peer(NodeId to, RpcMethod method, Payload payload, RpcPriority
 
 Task<Result<Bytes>> Rpc::dispatch(RpcMethod method, RpcRequest request) {
   auto it = handlers_.find(method);
-  if (it != handlers_.end()) return it->second(std::move(request));
+  if (it != handlers_.end()) {
+    // A call of this node's own runs in the caller's task, and stays on its account.
+    if (request.from != options_.self) executor_.meter().charge(it->second.account);
+    return it->second.handler(std::move(request));
+  }
   return [](RpcMethod unknown) -> Task<Result<Bytes>> {
     co_return fail(ErrorCode::unsupported, "no handler for RPC method {}", unknown);
   }(method);

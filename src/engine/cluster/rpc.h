@@ -121,7 +121,11 @@ class Rpc {
   Network& network_;
   Random& random_;
   Log log_;
-  std::map<RpcMethod, Handler> handlers_;
+  struct Registered {
+    Handler handler;
+    LoopAccount account = 0;
+  };
+  std::map<RpcMethod, Registered> handlers_;
   std::unique_ptr<Listener> listener_;
   Address listens_at_;
   std::map<NodeId, Address> addresses_;

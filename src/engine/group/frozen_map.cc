@@ -1,5 +1,6 @@
 #include "engine/group/frozen_map.h"
 
+#include "engine/base/assert.h"
 #include "engine/group/stored_map_key.h"
 
 namespace asterism::group {
@@ -8,6 +9,8 @@ static uint32_t generation_of(const StoredMap& map) { return load_big_endian<uin
 
 FrozenMap::FrozenMap(const StateStore& store, ShardId group, const StoredMap& map)
     : asterism::FrozenMap(store.map(), stored_key(group, generation_of(map), entry_kind),
-                          stored_key(group, generation_of(map), end_kind)) {}
+                          stored_key(group, generation_of(map), end_kind)) {
+  ASSERT(!map.is_partly_written());
+}
 
 }  // namespace asterism::group

@@ -6,7 +6,8 @@
 
 namespace asterism::group {
 
-/// Made between entries.
+/// It has the entries up to StoredMap::applied(). Not made while the map is partly written: see
+/// LocalGroups::between_entries().
 class FrozenMap final : public asterism::FrozenMap {
  public:
   FrozenMap(const StateStore& store, ShardId group, const StoredMap& map);

@@ -32,6 +32,13 @@ class LocalGroups {
   /// Completes when this node has applied everything that was committed when it was called. Errors: not_leader,
   /// unavailable, overloaded.
   virtual Task<Status> read_barrier(ShardId group) = 0;
+  /// Calls `reader` while no entry is applied, on a fiber if the group's machine gives way, and adds its time to the
+  /// group's load. Cancelling the task stops it. Errors: unavailable (the replica has ended or was replaced; drop what
+  /// `reader` has found).
+  virtual Task<Status> read(ShardId group, std::move_only_function<void()> reader) = 0;
+  /// Waits while an entry or a read of the group has given way. The caller may use the machine up to its next co_await,
+  /// so it must await this directly, not with a deadline.
+  virtual Task<void> between_entries(ShardId group) = 0;
   /// Adds to the group's load the time of work that is no entry, such as the answer to a question.
   virtual void add_work(ShardId group, Duration time) = 0;
 

@@ -30,6 +30,10 @@ class StateMachine {
   /// restore() with nothing says that the map is there, or another one in its place.
   virtual StoredMap* stored_map() { return nullptr; }
 
+  /// Whether its entries and reads run on a fiber, where spend_work() and the stored map give way. Everybody else must
+  /// then read it through LocalGroups::read() or between_entries(), or expect half a command. Needs a stored map.
+  virtual bool gives_way() const { return false; }
+
   /// Whether the node cannot go on without the group: then all groups stop where it would end as damaged.
   virtual bool is_essential() const { return false; }
   /// Called after entries of any kind were applied, or the group's leader changed. It must not call LocalGroups.

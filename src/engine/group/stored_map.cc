@@ -1,6 +1,7 @@
 #include "engine/group/stored_map.h"
 
 #include "engine/base/assert.h"
+#include "engine/base/work.h"
 #include "engine/group/stored_map_key.h"
 
 namespace asterism::group {
@@ -8,6 +9,15 @@ namespace asterism::group {
 namespace {
 
 constexpr size_t prefix_bytes = 8;  // of a key in the store: group and generation
+
+// Units of work.
+constexpr uint64_t get_work = 10, seek_work = 30, visit_work = 2, change_work = 5, bytes_per_work = 128;
+/// A scan gives way after so many tombstones, and remembers their range.
+constexpr uint64_t tombstones_at_once = 256;
+/// Changes that take more slices are committed in parts.
+constexpr uint64_t slices_committed_at_once = 8;
+
+std::unexpected<Error> half_applied() { return fail(ErrorCode::unavailable, "the group is applying a long command"); }
 
 Bytes encode_index(LogIndex index) {
   Bytes bytes;
@@ -31,19 +41,54 @@ Bytes StoredMap::key(uint32_t generation, char kind, BytesView key) const {
   return stored_key(group_, generation, kind, key);
 }
 
+KeyValueStore::Range StoredMap::range_of(ShardId group) {
+  return {.first = stored_key(group, 0, 0), .last = stored_key(group, UINT32_MAX, end_kind)};
+}
+
 Result<std::optional<Bytes>> StoredMap::get(BytesView wanted) const {
+  if (is_half_applied_) return half_applied();
+  spend_work(get_work);
   if (const auto changed = changes_.find(wanted); changed != changes_.end()) return changed->second;
   return store_.map().get(key(generation_, entry_kind, wanted));
 }
 
-Status StoredMap::scan(BytesView from, BytesView to, const Visit& visit) const {
-  if (from >= to) return {};
-  auto stored = store_.map().iterate({key(generation_, entry_kind, from), key(generation_, entry_kind, to)});
+/// Lets an iterator that has paused go on. Says whether it had.
+bool StoredMap::pass_tombstones(KeyValueStore::Iterator& stored) const {
+  bool has_paused = false;
+  while (!stored.valid()) {
+    const std::optional<Bytes> paused_at = stored.paused_at();
+    if (!paused_at) break;
+    has_paused = true;
+    spend_work(seek_work + tombstones_at_once * visit_work);
+    stored.seek(*paused_at);
+  }
+  return has_paused;
+}
+
+/// An iterator at the first key in the store.
+KeyValueStore::Iterator StoredMap::seek(BytesView from, BytesView to) const {
+  spend_work(seek_work);
+  const BytesView first = std::min(empty_.skip(from), to);
+  const bool has_skipped = first != from;
+  auto stored = store_.map().iterate({.lower = key(generation_, entry_kind, first),
+                                      .upper = key(generation_, entry_kind, to),
+                                      .skips_max = tombstones_at_once});
   stored.seek_first();
+  const bool has_passed_many = pass_tombstones(stored);
+  if ((has_skipped || has_passed_many) && stored.status())
+    empty_.add(from, stored.valid() ? stored.key().substr(prefix_bytes + 1) : to);
+  return stored;
+}
+
+Status StoredMap::scan(BytesView from, BytesView to, const Visit& visit) const {
+  if (is_half_applied_) return half_applied();
+  if (from >= to) return {};
+  auto stored = seek(from, to);
   auto changed = changes_.lower_bound(from);
   const auto changed_end = changes_.lower_bound(to);
   while (true) {
-    const bool more = stored.valid();
+    spend_work(visit_work);
+    const bool more = stored.valid() || (pass_tombstones(stored) && stored.valid());
     if (!more) TRY_STATUS(stored.status());
     const BytesView next = more ? stored.key().substr(prefix_bytes + 1) : BytesView();
     if (changed != changed_end && (!more || changed->first <= next)) {
@@ -65,7 +110,9 @@ Status StoredMap::apply(std::span<const Change> changes) {
   auto behind = changes_.end();
   for (const Change& change : changes) {
     behind = std::next(changes_.insert_or_assign(behind, change.key, change.value));
-    changed_bytes_ += change.key.size() + (change.value ? change.value->size() : 0);
+    const size_t bytes = change.key.size() + (change.value ? change.value->size() : 0);
+    changed_bytes_ += bytes;
+    spend_work(change_work + bytes / bytes_per_work);
   }
   return {};
 }
@@ -79,6 +126,7 @@ void StoredMap::remove(uint32_t from, uint32_t to) {
 
 void StoredMap::erase() {
   changes_.clear();
+  empty_.clear();
   remove(0, UINT32_MAX);
 }
 
@@ -95,37 +143,68 @@ bool StoredMap::begin(BytesView name, LogIndex index) {
   const LogIndex applied{there ? load_big_endian<uint64_t>((*stored)->data()) : 0};
   if (applied < index) return false;
   changes_.clear();
+  empty_.clear();
   generation_ = generation;
   applied_ = written_ = applied;
   return true;
 }
 
-void StoredMap::write(KeyValueStore::Batch& batch) const {
-  for (const auto& [changed, value] : changes_) {
-    if (value)
-      batch.put(key(generation_, entry_kind, changed), *value);
-    else
-      batch.remove(key(generation_, entry_kind, changed));
+void StoredMap::add_change(KeyValueStore::Batch& batch, BytesView changed, const std::optional<Bytes>& value) {
+  const Bytes stored = key(generation_, entry_kind, changed);
+  if (value) {
+    batch.put(stored, *value);
+    empty_.note_key(changed);
+  } else {
+    batch.remove(stored);
+    store_.note_removal(stored);
   }
-  batch.put(key(generation_, position_kind), encode_index(applied_));
 }
 
-void StoredMap::commit(LogIndex index) {
-  applied_ = std::max(applied_, index);
-  if (changes_.empty()) return;
-  KeyValueStore::Batch batch;
-  write(batch);
+void StoredMap::write_position(KeyValueStore::Batch& batch) {
+  batch.put(key(generation_, position_kind), encode_index(applied_));
   store_.apply(batch);
-  changes_.clear();
   written_ = applied_;
 }
 
+/// Writes all changes if they are many and the store allows it. The caller then writes the position and ends the parts.
+bool StoredMap::write_parts() {
+  if (thread_work.suspendable == nullptr) return false;
+  const uint64_t slice_work = thread_work.suspendable->slice_work();
+  const uint64_t all_work = changes_.size() * change_work + changed_bytes_ / bytes_per_work;
+  if (all_work <= slices_committed_at_once * slice_work || !store_.begin_parts()) return false;
+  is_partly_written_ = true;
+  while (!changes_.empty()) {
+    KeyValueStore::Batch batch;
+    uint64_t work = 0;
+    for (; !changes_.empty() && work <= slice_work / 2; changes_.erase(changes_.begin())) {
+      const auto& [changed, value] = *changes_.begin();
+      add_change(batch, changed, value);
+      work += change_work + (changed.size() + (value ? value->size() : 0)) / bytes_per_work;
+    }
+    store_.apply(batch);
+    spend_work(work);
+  }
+  is_partly_written_ = false;
+  return true;
+}
+
+void StoredMap::commit(LogIndex index) {
+  const bool has_changes = !changes_.empty();
+  const bool has_parts = has_changes && write_parts();
+  applied_ = std::max(applied_, index);
+  if (!has_changes) return;
+  KeyValueStore::Batch batch;
+  for (const auto& [changed, value] : changes_) add_change(batch, changed, value);
+  write_position(batch);
+  changes_.clear();
+  if (has_parts) store_.end_parts();
+}
+
 void StoredMap::sync(Callback<void> done) {
+  ASSERT(!is_half_applied_);
   if (written_ != applied_) {
     KeyValueStore::Batch batch;
-    write(batch);
-    store_.apply(batch);
-    written_ = applied_;
+    write_position(batch);
   }
   store_.sync(std::move(done));
 }
@@ -133,6 +212,7 @@ void StoredMap::sync(Callback<void> done) {
 // A copy is the map's keys without group and generation, each with its value, both with their lengths in front.
 
 std::unique_ptr<StoredMap::Copy> StoredMap::copy() const {
+  ASSERT(!is_partly_written_);
   auto at = store_.map().iterate({key(generation_, 0), key(generation_, end_kind), false});
   return std::unique_ptr<Copy>(new Copy(std::move(at), key(generation_, 0)));
 }

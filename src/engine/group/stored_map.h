@@ -2,6 +2,7 @@
 // groups of a node share.
 #pragma once
 
+#include "engine/group/empty_ranges.h"
 #include "engine/group/entry.h"
 #include "engine/ports/callback.h"
 #include "engine/storage/ordered_map.h"
@@ -16,13 +17,16 @@ class StoredMap final : public OrderedMap {
   /// The store must outlive it.
   StoredMap(StateStore& store, ShardId group);
 
-  // For the state machine, which changes it in apply() only. Reads see all changes.
+  // For the state machine, which changes it in apply() only. Reads see all changes. All three count their work, and so
+  // may give way on a fiber.
 
   Result<std::optional<Bytes>> get(BytesView key) const override;
   Status scan(BytesView from, BytesView to, const Visit& visit) const override;
   Status apply(std::span<const Change> changes) override;
   /// Removes everything, for a group that ended here. Nothing may be done with it afterwards.
   void erase();
+  /// The keys in the store of all that a group has ever had.
+  static KeyValueStore::Range range_of(ShardId group);
 
   // For Host. A group's map has another name each time that it came from elsewhere; snapshots of the group are that
   // name.
@@ -34,7 +38,14 @@ class StoredMap final : public OrderedMap {
   Bytes name() const { return name(generation_); }
   /// Entries up to here have taken effect.
   LogIndex applied() const { return applied_; }
+  /// On a fiber, many changes are written in parts, between which it gives way.
   void commit(LogIndex index);
+  /// The store has only a part of a commit(): no copy must be made now.
+  bool is_partly_written() const { return is_partly_written_; }
+  /// While a fiber that applies entries has given way, reads fail with `unavailable`: they would see half a command.
+  void set_half_applied(bool is_half_applied) { is_half_applied_ = is_half_applied; }
+  /// Forgets the changes since the last commit().
+  void drop_changes() { changes_.clear(); }
   /// Of the keys and values that were changed since the last commit().
   uint64_t changed_bytes() const { return changes_.empty() ? 0 : changed_bytes_; }
   /// The sender of a copy should wait.
@@ -71,7 +82,11 @@ class StoredMap final : public OrderedMap {
   static Bytes name(uint32_t generation);
   Bytes key(uint32_t generation, char kind, BytesView key = {}) const;
   void remove(uint32_t from, uint32_t to);
-  void write(KeyValueStore::Batch& batch) const;
+  void add_change(KeyValueStore::Batch& batch, BytesView changed, const std::optional<Bytes>& value);
+  void write_position(KeyValueStore::Batch& batch);
+  bool write_parts();
+  bool pass_tombstones(KeyValueStore::Iterator& stored) const;
+  KeyValueStore::Iterator seek(BytesView from, BytesView to) const;
 
   StateStore& store_;
   const ShardId group_;
@@ -79,6 +94,8 @@ class StoredMap final : public OrderedMap {
   LogIndex applied_, written_;
   std::map<Bytes, std::optional<Bytes>, std::less<>> changes_;  // of entries that are being applied
   uint64_t changed_bytes_ = 0;
+  bool is_partly_written_ = false, is_half_applied_ = false;
+  mutable EmptyRanges empty_;  // in the store
 };
 
 }  // namespace asterism::group

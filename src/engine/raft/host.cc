@@ -17,10 +17,6 @@ constexpr Duration copying_limit = 5s;  // without a request for more
 /// No snapshot of a group that keeps its log is worth a sync for fewer bytes of entries.
 constexpr uint64_t least_entry_bytes = 64 << 10;
 
-/// A group that has changed so much of its stored map in one turn waits until the store has room. Small entries can
-/// make large changes, and a replica that catches up gets thousands at once.
-constexpr uint64_t applied_bytes_at_once = 2 << 20;
-
 /// Whether a message may overtake entries. Elections and leases depend on these arriving in time.
 static bool is_like_heartbeat(MessageKind kind) {
   using enum MessageKind;
@@ -46,10 +42,9 @@ Host::Host(HostOptions options, Executor& executor, const Clock& clock, Random& 
       tidy_timer_(executor),
       retry_timer_(executor),
       held_timer_(executor),
-      paused_timer_(executor),
       turn_(std::make_unique<Turn>(*this)) {}
 
-Host::~Host() = default;
+Host::~Host() { stop_applying(); }
 
 Status Host::replay(const Record& record) {
   auto& log = replayed_[record.owner];
@@ -179,7 +174,9 @@ void Host::step_all() {
       if (found == groups_.end()) continue;
       const GroupPtr group = found->second;
       group->touched = false;
-      if (group->raft->has_output()) carry_out(*group);
+      if (!group->raft->has_output()) continue;
+      executor_.meter().charge(group->account);
+      carry_out(*group);
     }
   }
   flush_messages();
@@ -242,7 +239,8 @@ void Host::send_copy(Group& group, StoredMap& map, const ChunkRequest& request) 
   auto& copying = group.copying[request.to];
   const bool is_latest = group.log->snapshot() == request.meta;
   const bool may_begin = copying.meta != request.meta || (!copying.copy && map.applied() == request.meta.index);
-  if (request.offset == 0 && is_latest && may_begin) copying = {request.meta, map.copy(), executor_.now()};
+  if (request.offset == 0 && is_latest && may_begin && !map.is_partly_written())
+    copying = {request.meta, map.copy(), executor_.now()};
   if (copying.meta == request.meta) {
     if (copying.copy)
       if (const auto piece = copying.copy->read(request.offset, options_.snapshot_chunk_bytes)) {
@@ -272,7 +270,7 @@ void Host::write(Group& group, Write write) {
   if (write.snapshot) {
     data = std::exchange(group.received[write.snapshot->index], nullptr);
     group.received.clear();
-    group.unapplied.clear();
+    interrupt(group);
     ASSERT(data != nullptr);
     if (Status restored = group.restore(*data, write.snapshot->index); !restored) return stop(restored.error());
   }
@@ -384,81 +382,6 @@ void Host::retry_appends() {
     retry_timer_.arm(executor_.now() + retry_appends_after, [this] { retry_appends(); });
 }
 
-void Host::apply(Group& group, std::vector<Entry> entries) {
-  if (!group.unapplied.empty()) {
-    std::ranges::move(entries, std::back_inserter(group.unapplied));
-    return;
-  }
-  group.unapplied = std::move(entries);
-  apply_some(group);
-}
-
-void Host::apply_some(Group& group) {
-  // What logging and replicating cost is not measured for each group.
-  constexpr Duration entry_work = 10us, byte_work = 1ns;
-  const Instant began = clock_.now();
-  Duration work{0};
-  StoredMap* map = group.machine.stored_map();
-  const std::vector<Entry> entries = std::exchange(group.unapplied, {});
-  auto next = entries.begin();
-  do {
-    if (next->kind == EntryKind::normal) work += entry_work + byte_work * next->bytes().size();
-    apply_entry(group, *next++);
-  } while (next != entries.end() && (map == nullptr || map->changed_bytes() < applied_bytes_at_once));
-  const LogIndex last = std::prev(next)->index;
-  if (map != nullptr) map->commit(last);
-  group.work_s.add(began, std::chrono::duration<double>(work + (clock_.now() - began)).count());
-  if (group.migrating != nullptr)
-    if (const auto failure = group.migrating->failure()) return stop(*failure);
-  group.raft->applied(last);
-  if (next == entries.end()) return;
-  group.unapplied.assign(next, entries.end());
-  paused_.insert(group.id);
-  if (!paused_timer_.armed()) paused_timer_.arm(executor_.now() + 1us, [this] { resume_applying(); });
-}
-
-void Host::apply_entry(Group& group, const Entry& entry) {
-  StoredMap* map = group.machine.stored_map();
-  Result<Bytes> outcome = Bytes{};
-  const bool known = map != nullptr && entry.index <= map->applied();
-  if (entry.kind == EntryKind::normal && !known) outcome = group.machine.apply(entry);
-  while (map != nullptr && !known) {
-    const auto waiting = at_index_.extract({group.id, entry.index});
-    if (waiting.empty()) break;
-    map->commit(entry.index);
-    if (const auto listener = waiting.mapped().lock()) (*listener)(*map);
-  }
-  auto proposal = group.proposals.extract(entry.index);
-  if (proposal.empty()) return;
-  if (proposal.mapped().term == entry.term) {
-    proposal.mapped().sender.send(Committed{entry.index, std::move(outcome)});
-  } else {
-    proposal.mapped().sender.send(fail(ErrorCode::closed, "another leader's entry took the place"));
-  }
-}
-
-void Host::resume_applying() {
-  for (const ShardId id : std::exchange(paused_, {})) {
-    Group* group = find(id);
-    if (group == nullptr || group->unapplied.empty() || stopped()) continue;
-    if (is_behind(*group)) {
-      paused_.insert(id);
-      continue;
-    }
-    apply_some(*group);
-    group->machine.on_progress();
-    finish_reads(*group);
-    maybe_snapshot(*group);
-    touch(*group);
-  }
-  if (!paused_.empty() && !paused_timer_.armed() && !stopped())
-    paused_timer_.arm(executor_.now() + hold_for, [this] { resume_applying(); });
-}
-
-void Host::add_work(ShardId id, Duration time) {
-  if (Group* group = find(id)) group->work_s.add(clock_.now(), std::chrono::duration<double>(time).count());
-}
-
 void Host::visit_led(const std::function<void(ShardId, double load, const StateMachine&)>& visit) const {
   const Instant now = clock_.now();
   for (const auto& [id, group] : groups_)
@@ -508,11 +431,14 @@ void Host::maybe_snapshot(Group& group) {
   uint64_t most = std::max(options_.snapshot_after_bytes, last_size);
   if (group.machine.kept_log())
     most = std::max(options_.entry_bytes_most / std::max<size_t>(awake_.size(), 2), least_entry_bytes);
+  bool is_copied = false;
   for (auto& [node, copying] : group.copying) {
     if (copying.asked + copying_limit < executor_.now()) copying.copy.reset();
-    if (copying.copy) most = std::max(most, copying_bytes_most);
+    is_copied |= copying.copy != nullptr;
   }
-  if (log.entry_bytes() >= most || group.has_obsolete_blob()) take_snapshot(group);
+  if (is_copied) most = std::max(most, copying_bytes_most);
+  const bool has_worked_long = group.work_since_snapshot >= options_.snapshot_after_work && !is_copied;
+  if (log.entry_bytes() >= most || has_worked_long || group.has_obsolete_blob()) take_snapshot(group);
 }
 
 /// A group at rest takes no part in the sharing of entry_bytes_most, so it keeps only what all groups could.
@@ -531,10 +457,12 @@ void Host::take_snapshot(Group& group) {
   SnapshotMeta meta = group.raft->describe_snapshot();
   if (group.snapshot_pending || meta.index <= group.log->snapshot_meta().index || meta.index > group.log->last_index())
     return;
-  if (stopped()) return;  // the machine may have failed within an entry
+  if (stopped()) return;                 // the machine may have failed within an entry
+  if (group.batch || !applies_) return;  // the machine may hold half an entry
   StoredMap* map = group.machine.stored_map();
   if (map != nullptr && map->applied() < meta.index) return;  // a copy has arrived, and is about to replace the map
   ++counters_.snapshots;
+  group.work_since_snapshot = {};
   KeptLog* kept = group.machine.kept_log();
   Result<Bytes> made = group.make_snapshot();
   if (!made) return stop(made.error());
@@ -772,6 +700,7 @@ void Host::make_up_ticks() {
 }
 
 void Host::tick() {
+  executor_.meter().charge(0);  // whichever group has armed the timer
   make_up_ticks();
   for (ShardId id : std::vector<ShardId>(awake_.begin(), awake_.end())) {
     Group& group = *find(id);
@@ -805,7 +734,6 @@ void Host::stop(const Error& error) {
   tidy_timer_.cancel();
   retry_timer_.cancel();
   held_timer_.cancel();
-  paused_timer_.cancel();
   for (auto& [id, group] : groups_) {
     fail_waiters(*group, ErrorCode::closed, "the node's disk failed: the other members may still commit the proposal");
     group->unwritten.clear();

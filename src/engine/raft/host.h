@@ -30,6 +30,8 @@ struct HostOptions {
   uint32_t quiesce_after_ticks = 40;
   /// A snapshot is taken when the entries after the last one weigh more than this and more than the snapshot.
   uint64_t snapshot_after_bytes = 4 << 20;
+  /// Of a stored map also when applying them has taken so long, which a start would take again.
+  Duration snapshot_after_work = 1s;
   /// Those of all groups that keep their logs, about. Each may have its share of the groups that are awake, and half at
   /// most: every snapshot syncs the log, which holds up other writes.
   uint64_t entry_bytes_most = 32 << 20;
@@ -79,6 +81,9 @@ class Host final : public group::LocalGroups {
   bool awaits_base(ShardId group) const;
   bool lost_its_log() const { return options_.recovering; }
 
+  /// Ends what has given way in any machine, and applies nothing any more. The machines may be destroyed afterwards.
+  void stop_applying();
+
   /// A batch from another node's host. Malformed ones are dropped.
   void receive(NodeId from, const Buffer& batch);
   /// The node does not answer or its connection broke; and that it answers again.
@@ -109,6 +114,8 @@ class Host final : public group::LocalGroups {
   Status propose(ShardId group, Buffer payload, OneShot<Committed>::Sender outcome) override;
   bool is_full(ShardId group) const override;
   Task<Status> read_barrier(ShardId group) override;
+  Task<Status> read(ShardId group, std::move_only_function<void()> reader) override;
+  Task<void> between_entries(ShardId group) override;
   void add_work(ShardId group, Duration time) override;
   bool has_group(ShardId group) const override { return groups_.contains(group); }
   bool stopped() const override { return failure_.has_value(); }
@@ -200,9 +207,12 @@ class Host final : public group::LocalGroups {
   bool try_append(Append& append);
   void retry_appends();
   void apply(Group& group, std::vector<Entry> entries);
-  void apply_some(Group& group);
-  void apply_entry(Group& group, const Entry& entry);
-  void resume_applying();
+  Task<void> keep_applying(Group& group);
+  bool begin_batch(Group& group);
+  void apply_batch(Group& group);
+  bool apply_entry(Group& group, const Entry& entry);
+  void end_batch(Group& group);
+  static void interrupt(Group& group);
   void finish_reads(Group& group);
   void send_chunk(Group& group, const ChunkRequest& request);
   void send_copy(Group& group, StoredMap& map, const ChunkRequest& request);
@@ -238,19 +248,18 @@ class Host final : public group::LocalGroups {
   std::set<ShardId> awake_;                                   // are ticked
   std::vector<ShardId> touched_;                              // have output to carry out
   std::map<std::pair<NodeId, bool>, BufferWriter> outgoing_;  // batches of this turn; true: of heartbeats
-  std::set<ShardId> paused_;                                  // have entries that wait for the state store
   std::multimap<std::pair<ShardId, LogIndex>, std::weak_ptr<AtIndex>> at_index_;
   std::function<void(ShardId)> on_change_, on_damage_;
   std::function<bool()> references_allowed_;
   std::deque<Append> backlog_;              // what the write-ahead log had no room for, in order
   std::map<ShardId, Message> held_chunks_;  // of copies, for which the store has no room yet
-  Timer tick_timer_, tidy_timer_, retry_timer_, held_timer_, paused_timer_;
+  Timer tick_timer_, tidy_timer_, retry_timer_, held_timer_;
   Instant next_tick_;
   struct Turn;
   std::unique_ptr<Turn> turn_;
   Counters counters_;
   uint64_t next_context_ = 1;
-  bool low_on_disk_ = false, clock_is_off_ = false;
+  bool low_on_disk_ = false, clock_is_off_ = false, applies_ = true;
   std::optional<Error> failure_;
 };
 

@@ -6,6 +6,7 @@
 #include "engine/base/recent_rate.h"
 #include "engine/group/stored_map_migration.h"
 #include "engine/raft/host.h"
+#include "engine/runtime/fiber.h"
 
 namespace asterism::raft {
 
@@ -35,7 +36,10 @@ struct Host::Group {
   Role role = Role::follower;
   RecentRate work_s;             // on followers too, so that a new leader knows most of its load
   std::vector<Entry> unapplied;  // committed
-  std::list<Append> unwritten;   // in order, behind one that is unsynced
+  size_t next_unapplied = 0;
+  Duration work_since_snapshot{0};
+  const LoopAccount account = thread_work.account;
+  std::list<Append> unwritten;  // in order, behind one that is unsynced
 
   struct Proposal {
     Term term;
@@ -56,8 +60,39 @@ struct Host::Group {
   bool receiving_copy = false;        // so far all of its pieces were whole
   bool receiving_blob = false;        // the chunks that arrive are no copy
 
-  Group(ShardId shard, StateMachine& state)
-      : id(shard), machine(state), migrating(dynamic_cast<group::MigratingMachine*>(&state)) {}
+  /// Lets one batch of entries or one read at a time use a machine that gives way. Readers may outlive the group.
+  struct Seat {
+    Semaphore free{1};
+    Fiber* reader = nullptr;
+    bool has_ended = false;
+  };
+  const std::shared_ptr<Seat> seat;  // null if the machine does not give way
+
+  /// Entries that are committed to the stored map together.
+  struct Batch {
+    explicit Batch(Instant now) : began(now) {}
+    const Instant began;
+    Duration entries_work{0};
+    LogIndex last{};
+    Semaphore::Permit seat{};
+    std::optional<Fiber> fiber{};
+  };
+  std::optional<Batch> batch;
+  TaskGroup applier;  // has a task while entries wait for a later turn
+
+  Group(ShardId shard, StateMachine& state, Executor& executor)
+      : id(shard),
+        machine(state),
+        migrating(dynamic_cast<group::MigratingMachine*>(&state)),
+        seat(state.gives_way() ? std::make_shared<Seat>() : nullptr),
+        applier(executor) {}
+
+  /// Runs a slice of the batch's fiber. Says whether it has ended.
+  bool resume_batch();
+  void forget_unapplied() {
+    unapplied = std::vector<Entry>();
+    next_unapplied = 0;
+  }
 
   // A snapshot is a blob that holds the state, or the name of a stored map (host_migration.cc).
 

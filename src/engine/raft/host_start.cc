@@ -19,7 +19,7 @@ static bool has_ended(const GroupLog& log) {
 
 Status Host::add_group(ShardId id, Configuration first, StateMachine& machine, Past past) {
   ASSERT(wal_ != nullptr && !groups_.contains(id) && !starting_.contains(id));
-  auto group = std::make_shared<Group>(id, machine);
+  auto group = std::make_shared<Group>(id, machine, executor_);
   auto replayed = replayed_.extract(id);
   const bool lacks_first = !replayed.empty() && !has_ended(*replayed.mapped()) && !replayed.mapped()->whole();
   if (lacks_first && machine.is_essential())
@@ -197,6 +197,8 @@ void Host::end_group(ShardId id) {
   starting_.erase(id);
   auto found = groups_.find(id);
   if (found == groups_.end()) return;
+  interrupt(*found->second);
+  if (found->second->seat) found->second->seat->has_ended = true;
   fail_waiters(*found->second, ErrorCode::closed, "the group ended here");
   found->second->unwritten.clear();
   awake_.erase(id);

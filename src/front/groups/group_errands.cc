@@ -46,6 +46,7 @@ Task<void> Errands::run_timers() {
 
 /// Waits for the first timer, or runs it. Errors: not_leader where it is due, and those of the map and of commit().
 Task<Status> Errands::tend_first_timer() {
+  co_await member_.local_groups.between_entries(id_);
   CO_TRY(const std::optional<WallTime> first, machine_.timers_.first());
   if (!first) co_return co_await woken(machine_.earlier_timer_);
   const WallTime now = member_.ports.clock.wall_now();
@@ -63,6 +64,7 @@ Task<Status> Errands::tend_first_timer() {
 /// Each target has its own courier, so that one without a leader holds up no other.
 Task<void> Errands::start_couriers() {
   while (true) {
+    co_await member_.local_groups.between_entries(id_);
     for (const uint32_t target : machine_.outbox_.targets())
       if (couriers_.insert(target).second) tasks_.spawn(run_courier(target));
     co_await machine_.new_target_.wait();
@@ -71,8 +73,11 @@ Task<void> Errands::start_couriers() {
 
 /// Destroyed only together with couriers_.
 Task<void> Errands::run_courier(uint32_t target) {
-  while (machine_.outbox_.targets().contains(target))
+  while (true) {
+    co_await member_.local_groups.between_entries(id_);
+    if (!machine_.outbox_.targets().contains(target)) break;
     if (!member_.local_groups.is_leader(id_) || !co_await deliver(target)) co_await sleep_for(errand_again_after);
+  }
   couriers_.erase(target);
 }
 

@@ -2,6 +2,7 @@
 
 #include <bit>
 
+#include "engine/base/work.h"
 #include "engine/cluster/defects.h"
 #include "front/groups/group_set_format.h"
 
@@ -73,7 +74,8 @@ Bytes GroupMachine::take_all(const group_set::Batch& batch) {
         outcome = fail(fits.error());
     bytes += outcome ? outcome->size() : outcome.error().message.size();
     group_set::add_outcome(reply, std::move(outcome));
-    if (bytes >= group_set::entry_bytes_wanted) break;
+    const bool is_stopped = !spend_work(1);
+    if (bytes >= group_set::entry_bytes_wanted || applying_->ends_batch || is_stopped) break;
   }
   return reply.SerializeAsString();
 }
@@ -121,6 +123,11 @@ WallTime GroupMachine::now() const {
 FeatureLevel GroupMachine::level() const {
   ASSERT(applying_);
   return applying_->level;
+}
+
+void GroupMachine::end_batch() {
+  ASSERT(applying_);
+  applying_->ends_batch = true;
 }
 
 void GroupMachine::notify(BytesView subject) {

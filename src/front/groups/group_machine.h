@@ -66,6 +66,9 @@ class GroupMachine : public group::StateMachine {
   /// The feature level at which the entry was proposed; 17 for all earlier ones. A command whose effect, outcome or
   /// cost changes in a release keeps the old one below that release's level, so that replicas of both agree.
   FeatureLevel level() const;
+  /// The batch's further commands come in a later entry, so that this one's outcome does not wait for them. All
+  /// replicas must call it for the same commands.
+  void end_batch();
   /// Wakes the queries that wait for this subject.
   void notify(BytesView subject);
   /// take() gets the command once, when now() has reached the time. Replaces a timer of that name. Errors: too_large.
@@ -90,6 +93,7 @@ class GroupMachine : public group::StateMachine {
     WallTime time;
     FeatureLevel level = 0;
     bool is_delivery = false;
+    bool ends_batch = false;
   };
 
   Result<Bytes> apply_parsed(const group_set::Entry& entry);

@@ -96,9 +96,12 @@ Task<Result<Bytes>> Server::serve_read(const Request& request) {
   Reply reply;
   reply.set_index(leader->stored_.applied().value);
   if (request.kind_case() == Request::kPosition) co_return reply.SerializeAsString();
-  const Instant began = member_.ports.clock.now();
-  Result<std::optional<Bytes>> answer = leader->answer(request.question());
-  member_.local_groups.add_work(leader->context_.id, member_.ports.clock.now() - began);
+  Result<std::optional<Bytes>> answer;
+  const auto read = [&] {
+    reply.set_index(leader->stored_.applied().value);
+    answer = leader->answer(request.question());
+  };
+  CO_TRY_STATUS(co_await member_.local_groups.read(leader->context_.id, std::ref(read)));
   if (answer && *answer)
     if (Status fits = check_size("the answer", **answer); !fits) answer = fail(fits.error());
   if (!answer)
@@ -111,9 +114,14 @@ Task<Result<Bytes>> Server::serve_read(const Request& request) {
 /// Takes no read barrier, which would keep the group from resting. The queries that it wakes take their own.
 Task<Result<Bytes>> Server::serve_changes(uint32_t number, uint64_t after) {
   CO_TRY(auto leader, led(number));
+  const ShardId id = leader->context_.id;
+  // The subjects of an entry must not be told before its index is applied.
+  co_await member_.local_groups.between_entries(id);
+  CO_TRY(leader, led(number));
   Reply reply = changes_of(*leader, after);
   if (reply.all_changed() || !reply.subjects().empty()) co_return reply.SerializeAsString();
   (void)co_await with_timeout(changes_hold, woken(leader->changed_));
+  co_await member_.local_groups.between_entries(id);
   CO_TRY(leader, led(number));
   co_return changes_of(*leader, after).SerializeAsString();
 }

@@ -62,7 +62,8 @@ class GroupSet {
   /// In the metadata, which knows its leader. 0 before its first use.
   ShardId id(uint32_t group) const;
   bool is_leader(uint32_t group) const;
-  /// Null if this node has no replica. Its state may be stale. It must not be used after a co_await.
+  /// Null if this node has no replica. Its state may be stale. It must not be used after a co_await. Of one
+  /// that gives way, see group::StateMachine::gives_way().
   std::shared_ptr<GroupMachine> machine(uint32_t group) const;
 
   /// Applies a command once, and returns its outcome. The command is queued by this call, before the task is awaited:

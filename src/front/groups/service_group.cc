@@ -65,6 +65,7 @@ Task<std::vector<std::string>> ServiceGroup::verify(Instant deadline) {
 
 Task<Result<std::unique_ptr<FrozenMap>>> ServiceGroup::freeze() {
   if (is_leader()) CO_TRY_STATUS(co_await with_timeout(backup_step_limit, member_.local_groups.read_barrier(id_)));
+  co_await member_.local_groups.between_entries(id_);
   if (!is_leader()) co_return fail(ErrorCode::not_leader, "group {} is led elsewhere", id_);
   CO_TRY_STATUS(machine_->check_whole());
   co_return std::make_unique<group::FrozenMap>(member_.state(), id_, *machine_->stored_map());
