@@ -26,5 +26,6 @@ inline constexpr uint64_t work_max = 20'000'000;
 /// Its changes and its intermediate results.
 inline constexpr uint64_t held_bytes_max = 128 << 20;
 inline constexpr uint64_t script_instructions_max = 100'000'000;
+inline constexpr uint64_t instructions_per_work = 8;
 
 }  // namespace asterism::keys

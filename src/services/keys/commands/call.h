@@ -31,6 +31,7 @@ struct Caller {
   bool is_in_script = false;
   /// The command has blocked before.
   bool is_retry = false;
+  FeatureLevel level = newest_feature_level;
 
   // Set by commands.
 

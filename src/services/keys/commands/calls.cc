@@ -1,5 +1,6 @@
 #include "services/keys/commands/calls.h"
 
+#include "engine/base/work.h"
 #include "services/keys/commands/table.h"
 #include "services/keys/resp/request.h"
 
@@ -21,7 +22,8 @@ class CallsRun {
                 .seed = calls.seed(),
                 .lacks_disk = calls.lacks_disk(),
                 .may_block = !calls.is_transaction(),
-                .is_retry = calls.is_retry()},
+                .is_retry = calls.is_retry(),
+                .level = stage.level},
         reply_(*outcome_.mutable_replies(), calls.is_resp3() ? resp::Protocol::resp3 : resp::Protocol::resp2) {
     if (stage.group == standalone_group) return;
     caller_.first_slot = first_slot_of(stage.group);
@@ -37,6 +39,7 @@ class CallsRun {
       for (const Bytes& request : calls_.requests())
         if (!step([&](Keyspace& keys) { return run_request(keys, request); })) break;
     }
+    if (work_ >= outcome_work_wanted && stage_.on_costly) stage_.on_costly();
     outcome_.set_database(caller_.database);
     outcome_.set_version(stage_.head.version);
     for (Bytes& request : caller_.forwards) outcome_.add_forwards(std::move(request));
@@ -52,6 +55,8 @@ class CallsRun {
     Keyspace keys(stage_.map, stage_.head, stage_.now_ms, {~calls_.unreadable(), ~calls_.unwritable()});
     Status done = run(keys);
     const bool has_changes = done && keys.draft.has_changes();
+    const bool is_wanted = keys.draft.budget.report_work();
+    if (!done || stage_.mode != Stage::Mode::write) keys.draft.drop_changes();
     if (has_changes && stage_.mode == Stage::Mode::read) {
       replies.resize(start);
       caller_.database = database;
@@ -74,7 +79,9 @@ class CallsRun {
     outcome_.set_answered(outcome_.answered() + 1);
     outcome_.set_failed(outcome_.failed() + (replies[start] == '-'));
     work_ += keys.draft.budget.work();
-    return replies.size() < outcome_bytes_wanted && work_ < outcome_work_wanted;
+    if (stage_.level >= long_commands_feature_level)
+      work_ += (script_instructions_max - keys.draft.budget.instructions) / instructions_per_work;
+    return is_wanted && replies.size() < outcome_bytes_wanted && work_ < outcome_work_wanted;
   }
 
   Status run_request(Keyspace& keys, BytesView request) {
@@ -85,6 +92,7 @@ class CallsRun {
     }
     const Command* command = arguments_.empty() ? nullptr : find_command(arguments_[0]);
     if (command == nullptr) return fail(ErrorCode::unsupported, "a replica does not know this command");
+    name_operation(command->name);
     TRY_STATUS(execute(*command, arguments_, caller_, keys, reply_));
     if (caller_.block && (caller_.block->keys.size() > blocked_keys_max || request.size() > blocked_request_bytes_max))
       return fail(ErrorCode::too_large, "a command that blocks has at most {} keys and {} bytes", blocked_keys_max,

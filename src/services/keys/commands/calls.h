@@ -29,6 +29,9 @@ struct Stage {
   uint32_t group = standalone_group;
   Mode mode = Mode::read;
   std::function<Status(Keyspace&)> commit{};
+  FeatureLevel level = newest_feature_level;
+  /// Called when the commands have done so much work that their replies should not wait for those of others.
+  std::function<void()> on_costly{};
 };
 
 /// Stops at a command that blocks, and behind one that has filled the outcome. All failures become error replies.

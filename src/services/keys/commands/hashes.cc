@@ -1,6 +1,7 @@
 // The commands of hashes. A field's entry has its number in the order of insertion as a varint, and its value.
 #include "services/keys/commands/hashes.h"
 
+#include "engine/base/work.h"
 #include "services/keys/commands/members.h"
 #include "services/keys/commands/table.h"
 #include "services/keys/resp/number.h"
@@ -111,7 +112,7 @@ Status list(Call& call) {
   };
   if (size > ordered_fields_max) return key.members.visit(0, size, write);
   TRY(auto fields, key.members.gather(0, size));
-  std::ranges::sort(fields, {}, [](const Tree::Item& field) { return number_in(field.value); });
+  std::ranges::sort(fields, {}, counting([](const Tree::Item& field) { return number_in(field.value); }));
   for (const Tree::Item& field : fields) write(field.key, field.value);
   return {};
 }

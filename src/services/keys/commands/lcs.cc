@@ -1,4 +1,5 @@
 // LCS: the longest common subsequence of two strings.
+#include "engine/base/work.h"
 #include "services/keys/commands/table.h"
 
 namespace asterism::keys::lcs {
@@ -9,10 +10,12 @@ namespace {
 class Lengths {
  public:
   Lengths(BytesView first, BytesView second) : columns_(second.size() + 1), cells_((first.size() + 1) * columns_) {
-    for (size_t i = 1; i <= first.size(); ++i)
+    for (size_t i = 1; i <= first.size(); ++i) {
+      spend_work(1 + columns_ / 32);
       for (size_t j = 1; j <= second.size(); ++j)
         cells_[i * columns_ + j] =
             first[i - 1] == second[j - 1] ? at(i - 1, j - 1) + 1 : std::max(at(i - 1, j), at(i, j - 1));
+    }
   }
   uint32_t at(size_t i, size_t j) const { return cells_[i * columns_ + j]; }
 

@@ -1,4 +1,5 @@
 // The commands of sets. A member's entry has no value.
+#include "engine/base/work.h"
 #include "services/keys/commands/members.h"
 #include "services/keys/commands/table.h"
 #include "services/keys/resp/number.h"
@@ -91,7 +92,7 @@ Result<Items> combine(Call& call, Operation operation, Arguments names, uint64_t
       std::ranges::move(items, std::back_inserter(result));
     }
     TRY_STATUS(call.budget().spend(4 * result.size()));
-    std::ranges::sort(result, {}, &Tree::Item::key);
+    std::ranges::sort(result, {}, counting(&Tree::Item::key));
     result.erase(std::ranges::unique(result, {}, &Tree::Item::key).begin(), result.end());
     return result;
   }

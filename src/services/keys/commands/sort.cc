@@ -1,4 +1,5 @@
 // SORT.
+#include "engine/base/work.h"
 #include "services/keys/commands/hashes.h"
 #include "services/keys/commands/sorted_set.h"
 #include "services/keys/commands/table.h"
@@ -72,7 +73,7 @@ Result<std::vector<Element>> elements_of(Key& key) {
   for (Tree::Item& item : items)
     elements.push_back({key.type == Type::list ? std::move(item.value) : Bytes(member_in(item.key))});
   // A set has no order of its own, and scripts and STORE expect a fixed one.
-  if (key.type == Type::set) std::ranges::sort(elements, {}, &Element::value);
+  if (key.type == Type::set) std::ranges::sort(elements, {}, counting(&Element::value));
   return elements;
 }
 
@@ -88,7 +89,8 @@ Status order(Call& call, const Options& options, std::vector<Element>& elements)
     if (!score) return refuse("ERR One or more scores can't be converted into double");
     element.score = *score;
   }
-  std::ranges::sort(elements, {}, [](const Element& each) { return std::tie(each.score, each.text, each.value); });
+  const auto rank = [](const Element& each) { return std::tie(each.score, each.text, each.value); };
+  std::ranges::sort(elements, {}, counting(rank));
   return {};
 }
 

@@ -1,5 +1,7 @@
 #include "services/keys/commands/sorted_set.h"
 
+#include "engine/base/work.h"
+
 namespace asterism::keys {
 
 namespace {
@@ -41,6 +43,19 @@ Status SortedSet::remove(BytesView member, double score) {
   return {};
 }
 
+Status SortedSet::remove(Ranks range) {
+  const uint64_t first = size() + range.from, end = size() + range.to;
+  TRY(auto items, tree_.gather(first, end));
+  TRY_STATUS(tree_.erase(first, end));
+  for (Tree::Item& item : items) {
+    item.key = member_key(BytesView(item.key).substr(1 + sizeof(double)));
+    spend_work(1);
+  }
+  std::ranges::sort(items, {}, counting(&Tree::Item::key));
+  for (const Tree::Item& item : items) TRY_STATUS(tree_.remove(item.key));
+  return {};
+}
+
 Result<uint64_t> SortedSet::rank_of(double score, BytesView member) {
   TRY(const uint64_t rank, tree_.rank_of(order_key(score, member)));
   return rank - size();
@@ -58,6 +73,7 @@ Result<std::vector<Scored>> SortedSet::gather(Ranks range, Tree::Direction direc
   for (Tree::Item& item : items) {
     const double score = score_in(BytesView(item.key).substr(1));
     members.push_back({std::move(item.key.erase(0, 1 + sizeof score)), score});
+    spend_work(1);
   }
   return members;
 }
@@ -68,6 +84,7 @@ void write_scored(resp::Reply& reply, const std::vector<Scored>& members, bool w
     if (with_scores && reply.is_resp3()) reply.array(2);
     reply.bulk(each.member);
     if (with_scores) reply.real(each.score);
+    spend_work(2);
   }
 }
 

@@ -25,6 +25,8 @@ class SortedSet {
   /// `before`: what score_of() has said.
   Status put(BytesView member, double score, std::optional<double> before);
   Status remove(BytesView member, double score);
+  /// In the order of the tree, so that it reads each page once.
+  Status remove(Ranks range);
   /// The number of members before this place.
   Result<uint64_t> rank_of(double score, BytesView member = {});
   /// The number of members whose scores are not higher.

@@ -125,8 +125,12 @@ Status remove_range(Call& call, By by) {
     TRY_STATUS(key.remove());
     return call.answer_count(range.size());
   }
-  TRY(const auto members, set.gather(range));
-  for (const Scored& each : members) TRY_STATUS(set.remove(each.member, each.score));
+  if (call.caller.level >= long_commands_feature_level) {
+    TRY_STATUS(set.remove(range));
+  } else {
+    TRY(const auto members, set.gather(range));
+    for (const Scored& each : members) TRY_STATUS(set.remove(each.member, each.score));
+  }
   TRY_STATUS(key.save());
   return call.answer_count(range.size());
 }

@@ -1,6 +1,7 @@
 // The commands of sorted sets that name members, pop them, or combine sets.
 #include <cmath>
 
+#include "engine/base/work.h"
 #include "services/keys/commands/sorted_set.h"
 #include "services/keys/commands/table.h"
 #include "services/keys/resp/number.h"
@@ -242,11 +243,16 @@ Result<std::vector<Scored>> Combination::unite() {
       const double score = source.weighted(item.value);
       const auto [at, is_new] = scores.try_emplace(std::move(item.key), score);
       if (!is_new) at->second = join(at->second, score);
+      spend_work(3);
     }
   }
   std::vector<Scored> members;
   members.reserve(scores.size());
-  for (const auto& [at, score] : scores) members.push_back({Bytes(member_in(at)), score});
+  while (!scores.empty()) {
+    const auto first = scores.extract(scores.begin());
+    members.push_back({Bytes(member_in(first.key())), first.mapped()});
+    spend_work(2);
+  }
   return members;
 }
 
@@ -279,7 +285,7 @@ Status combine_into(Call& call, Operation operation, Output output) {
   if (output == Output::count) return call.answer_count(members.size());
   if (output == Output::key) return store_scored(call, target, members);
   TRY_STATUS(call.budget().spend(4 * members.size()));
-  std::ranges::sort(members, {}, [](const Scored& each) { return std::tie(each.score, each.member); });
+  std::ranges::sort(members, {}, counting([](const Scored& each) { return std::tie(each.score, each.member); }));
   write_scored(call.reply, members, combination.with_scores);
   return {};
 }

@@ -43,7 +43,7 @@ struct TestDatabases {
   Status commit(Keyspace& keys) {
     ASSERT(keys.head.version != head.version || !keys.draft.has_changes());
     head = Head::decode(keys.head.encode()).value();
-    return map.apply(keys.draft.take_changes());
+    return keys.draft.apply_to(map);
   }
 
   proto::Outcome run(const proto::Calls& calls, Stage::Mode mode = Stage::Mode::write) {

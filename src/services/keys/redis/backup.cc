@@ -30,6 +30,7 @@ Task<BackupPlan> RedisBackup::plan(Instant deadline) {
 Task<Status> RedisBackup::save(std::string part, BackupWriter& out) {
   CO_TRY(const uint32_t group, group_named(part));
   CO_TRY(const Head head, co_await groups_.head(group, groups_.deadline()));
+  co_await context_.member.local_groups.between_entries(groups_.set().id(group));
   const Machine* replica = groups_.replica(group);
   if (replica == nullptr || replica->head().version < head.version)
     co_return fail(ErrorCode::not_leader, "{} is led elsewhere", part);

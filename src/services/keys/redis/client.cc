@@ -89,10 +89,12 @@ proto::Calls Client::begin_calls() const {
 
 Task<Result<proto::Outcome>> Client::run(uint32_t group, proto::Calls& calls, bool writes) {
   const bool may_be_stale = reads_stale && !writes && calls.to_watch().empty() && calls.watched().empty();
-  const Machine* own = may_be_stale ? server.replicas.for_stale_read(group) : nullptr;
+  std::optional<proto::Outcome> stale;
+  if (may_be_stale && server.replicas.for_stale_read(group) != nullptr)
+    stale = co_await server.groups.read_replica(group, calls);
   Result<proto::Outcome> outcome;
-  if (own != nullptr)
-    outcome = own->read(calls, Stage::Mode::trial);
+  if (stale)
+    outcome = std::move(*stale);
   else
     outcome = co_await server.run(group, calls, writes);
   if (!outcome) co_return refusal_of(outcome.error(), writes);
@@ -128,6 +130,7 @@ Task<Result<uint32_t>> Client::find_group(uint32_t slot) {
 void Client::answered(size_t requests, size_t failed, std::optional<Instant> since) {
   const auto took = since ? std::optional(server.context.executor.now() - *since) : std::nullopt;
   for (size_t i = 0; i < requests; ++i) server.context.traffic.count(took, i < failed);
+  server.context.executor.meter().note_request(last_command, took.value_or(0s));
   server.commands += requests;
   link.pop(requests);
   link.flush();

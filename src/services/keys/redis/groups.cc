@@ -113,6 +113,15 @@ NodeId KeyGroups::primary(uint32_t group) const {
   return found->has_replica(found->leader) ? found->leader : found->replicas.front();
 }
 
+Task<std::optional<proto::Outcome>> KeyGroups::read_replica(uint32_t group, const proto::Calls& calls) {
+  std::optional<proto::Outcome> outcome;
+  const auto read = [&] {
+    if (const Machine* own = replica(group)) outcome = own->read(calls, Stage::Mode::trial);
+  };
+  if (!co_await context_.member.local_groups.read(set_.id(group), std::ref(read))) co_return std::nullopt;
+  co_return outcome;
+}
+
 const Machine* KeyGroups::replica(uint32_t group) const {
   const auto* machine = static_cast<const Machine*>(set_.machine(group).get());
   return machine != nullptr && machine->check_whole() ? machine : nullptr;

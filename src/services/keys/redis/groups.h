@@ -35,6 +35,8 @@ class KeyGroups {
   NodeId primary(uint32_t group) const;
   /// Null if this node has none, or while it is being restored. Not to be used after a co_await.
   const Machine* replica(uint32_t group) const;
+  /// A stale read of it. None where there is none.
+  Task<std::optional<proto::Outcome>> read_replica(uint32_t group, const proto::Calls& calls);
   bool lacks_disk() const { return room_.is_lacking(); }
 
   GroupSet& set() { return set_; }

@@ -1,5 +1,6 @@
 #include "services/keys/redis/machine.h"
 
+#include "engine/base/work.h"
 #include "services/keys/commands/channels.h"
 #include "services/keys/defects.h"
 #include "services/keys/store/layout.h"
@@ -41,7 +42,7 @@ Status Machine::write(Bytes key, std::optional<Bytes> value) {
 
 Status Machine::commit(Keyspace& keys) {
   if (keys.head.version == head_.version) return {};
-  TRY_STATUS(records_.apply(keys.draft.take_changes()));
+  TRY_STATUS(keys.draft.apply_to(records_));
   head_ = keys.head;
   for (const Bytes& subject : keys.subjects) notify(subject);
   return {};
@@ -81,7 +82,12 @@ Result<Bytes> Machine::take_entry(const proto::Entry& entry) {
                       .now_ms = entry_ms(),
                       .group = number(),
                       .mode = Stage::Mode::write,
-                      .commit = [this](Keyspace& keys) { return commit(keys); }};
+                      .commit = [this](Keyspace& keys) { return commit(keys); },
+                      .level = level(),
+                      .on_costly =
+                          [this] {
+                            if (level() >= long_commands_feature_level) end_batch();
+                          }};
     return run_calls(stage, entry.calls()).SerializeAsString();
   }
   if (entry.has_subscribe()) return take_subscribe(entry.subscribe());
@@ -152,18 +158,25 @@ Result<Bytes> Machine::take_restore(const proto::Restore& restore) {
   return Bytes();
 }
 
-proto::Outcome Machine::read(const proto::Calls& calls, Stage::Mode mode) const {
-  return run_calls({.map = records_, .head = head_, .now_ms = clock_ms(), .group = number(), .mode = mode}, calls);
+proto::Outcome Machine::read(const proto::Calls& calls, Stage::Mode mode, std::function<void()> on_costly) const {
+  const Stage stage{.map = records_,
+                    .head = head_,
+                    .now_ms = clock_ms(),
+                    .group = number(),
+                    .mode = mode,
+                    .on_costly = std::move(on_costly)};
+  return run_calls(stage, calls);
 }
 
 Bytes Machine::answer_reads(const proto::Reads& reads) const {
   proto::Outcomes answer;
   size_t bytes = 0;
+  bool was_costly = false;
   for (const proto::Calls& calls : reads.calls()) {
     hot_keys_.note(calls, clock_.now());
-    const proto::Outcome& outcome = *answer.add_outcomes() = read(calls, Stage::Mode::read);
+    const proto::Outcome& outcome = *answer.add_outcomes() = read(calls, Stage::Mode::read, [&] { was_costly = true; });
     bytes += outcome.ByteSizeLong();
-    if (bytes >= answers_bytes_wanted) break;
+    if (bytes >= answers_bytes_wanted || was_costly || !spend_work(1)) break;
   }
   return answer.SerializeAsString();
 }

@@ -20,11 +20,12 @@ class Machine final : public GroupMachine {
       : GroupMachine(context), clock_(clock), room_(room), defects_(context.defects), records_(map(), cache) {}
 
   group::Activity activity() const override { return hot_keys_.activity(clock_.now()); }
+  bool gives_way() const override { return true; }
   const Head& head() const { return head_; }
   /// Errors: unavailable, while a backup is being restored.
   Status check_whole() const;
-  /// On this replica as it is. Not for Stage::Mode::write.
-  proto::Outcome read(const proto::Calls& calls, Stage::Mode mode) const;
+  /// On this replica as it is, within LocalGroups::read(). Not for Stage::Mode::write.
+  proto::Outcome read(const proto::Calls& calls, Stage::Mode mode, std::function<void()> on_costly = {}) const;
 
  private:
   Result<Bytes> take(BytesView command) override;

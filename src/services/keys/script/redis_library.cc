@@ -50,7 +50,10 @@ BytesView collect_command(lua_State* lua) {
 Status execute_command(Session& running) {
   running.text.clear();
   resp::Reply reply(running.text, running.protocol);
-  TRY_STATUS(running.run->call(running.command, reply));
+  current_session = nullptr;
+  const Status called = running.run->call(running.command, reply);
+  current_session = &running;
+  TRY_STATUS(called);
   if (running.text.size() > memory_bytes_max)
     return fail(ErrorCode::too_large, "a reply to the script exceeds its {} MiB of memory", memory_bytes_max >> 20);
   BytesView written = running.text;
@@ -68,7 +71,8 @@ bool push_reply_of_command(lua_State* lua) {
     return false;
   }
   charge(command_instructions);
-  session().outcome = execute_command(session());
+  Session& running = session();
+  running.outcome = execute_command(running);
   if (!session().outcome) stop_session();
   lua_settop(lua, 0);
   push_reply(lua, session().command_reply);

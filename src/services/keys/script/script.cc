@@ -25,14 +25,14 @@ struct ScriptCache {
 
 thread_local std::unique_ptr<ScriptCache> cache_of_thread;
 
-ScriptCache& open_cache() {
+/// A run may give way, so it takes the thread's cache for itself. Another run makes its own meanwhile.
+std::unique_ptr<ScriptCache> borrow_cache() {
   ASSERT(current_session == nullptr);
-  if (!cache_of_thread) cache_of_thread = std::make_unique<ScriptCache>();
-  return *cache_of_thread;
+  return cache_of_thread ? std::move(cache_of_thread) : std::make_unique<ScriptCache>();
 }
 
-void free_large_engine() {
-  if (cache_of_thread->engine.arena_bytes() > kept_arena_bytes_max) cache_of_thread.reset();
+void return_cache(std::unique_ptr<ScriptCache> cache) {
+  if (cache->engine.arena_bytes() <= kept_arena_bytes_max) cache_of_thread = std::move(cache);
 }
 
 const Compiled* find_compiled(const ScriptCache& cache, BytesView name) {
@@ -75,14 +75,16 @@ Status run_with(ScriptCache& cache, const Run& run, resp::Reply& reply) {
 std::string name_of(BytesView source) { return to_hex(sha1(source)); }
 
 Result<Flags> check(BytesView source) {
-  Result<Flags> flags = check_with(open_cache(), source);
-  free_large_engine();
+  std::unique_ptr<ScriptCache> cache = borrow_cache();
+  Result<Flags> flags = check_with(*cache, source);
+  return_cache(std::move(cache));
   return flags;
 }
 
 Status run(const Run& run, resp::Reply& reply) {
-  Status outcome = run_with(open_cache(), run, reply);
-  free_large_engine();
+  std::unique_ptr<ScriptCache> cache = borrow_cache();
+  Status outcome = run_with(*cache, run, reply);
+  return_cache(std::move(cache));
   return outcome;
 }
 

@@ -1,6 +1,8 @@
 #include "services/keys/script/session.h"
 
 #include "engine/base/assert.h"
+#include "engine/base/work.h"
+#include "services/keys/limits.h"
 
 namespace asterism::keys::script {
 
@@ -17,6 +19,16 @@ Status run_session(Session& started, const std::function<void()>& work) {
 void stop_session() {
   ASSERT(!session().outcome);
   std::longjmp(session().exit, 1);
+}
+
+void report_instructions() {
+  Session& running = *std::exchange(current_session, nullptr);
+  const bool is_wanted = spend_work(std::exchange(running.unreported_instructions, 0) / instructions_per_work) &&
+                         (running.heap.used_bytes() <= much_memory_bytes || claim_much_memory());
+  current_session = &running;
+  if (is_wanted || running.run == nullptr) return;
+  running.outcome = fail(ErrorCode::closed, "the script was stopped");
+  stop_session();
 }
 
 void stop_at_instruction_limit() {

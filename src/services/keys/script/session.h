@@ -48,11 +48,12 @@ struct Session {
   std::vector<BytesView> command{};
   resp::Value command_reply{};
 
+  uint64_t unreported_instructions = 0;
   Status outcome{};
   std::jmp_buf exit{};
 };
 
-/// Set within run_session. The hooks have no argument that leads to it.
+/// Set within run_session, except while that may give way. The hooks have no argument that leads to it.
 extern constinit thread_local Session* current_session;
 inline Session& session() { return *current_session; }
 
@@ -64,12 +65,18 @@ Status run_session(Session& started, const std::function<void()>& work);
 [[noreturn]] void stop_at_instruction_limit();
 [[noreturn]] void stop_at_memory_limit();
 
-/// Stops the session if fewer instructions are left.
+/// May give way, and stops a run whose fiber was stopped.
+void report_instructions();
+
+/// Stops the session if fewer instructions are left. May give way.
 inline void charge(uint64_t instructions) {
+  constexpr uint64_t reported_every = 4096;
   uint64_t& left = session().instructions;
   if (instructions > left) [[unlikely]]
     stop_at_instruction_limit();
   left -= instructions;
+  if ((session().unreported_instructions += instructions) >= reported_every) [[unlikely]]
+    report_instructions();
 }
 inline void charge_bytes(size_t bytes) { charge(1 + bytes / bytes_per_instruction); }
 

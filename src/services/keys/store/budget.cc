@@ -1,6 +1,19 @@
 #include "services/keys/store/budget.h"
 
+#include "engine/base/work.h"
+
 namespace asterism::keys {
+
+bool Budget::report_work() {
+  check_at_ = std::min(work_ + reported_every_work, work_max);
+  return spend_work(work_ - std::exchange(reported_, work_));
+}
+
+Status Budget::check() {
+  if (work_ > work_max || (reply_ != nullptr && reply_->size() > reply_bytes_max)) return exceeded();
+  if (report_work() && (held_bytes_ <= much_memory_bytes || claim_much_memory())) return {};
+  return fail(ErrorCode::closed, "the command was stopped");
+}
 
 Status Budget::exceeded() const {
   constexpr std::string_view advice = "nothing was changed; work in smaller pieces, as with SCAN or a range";

@@ -7,14 +7,15 @@
 
 namespace asterism::keys {
 
-/// The error of all calls is too_large. The command then ends, and all its changes are dropped.
+/// The error of all calls is too_large, or closed where the fiber was stopped. The command then ends, and all its
+/// changes are dropped. All calls may give way (engine/base/work.h).
 class Budget {
  public:
   /// A unit of work is about 100 ns.
   Status spend(uint64_t work) {
     work_ += work;
-    if (work_ > work_max || (reply_ != nullptr && reply_->size() > reply_bytes_max)) [[unlikely]]
-      return exceeded();
+    if (work_ > check_at_ || (reply_ != nullptr && reply_->size() > reply_bytes_max)) [[unlikely]]
+      return check();
     return {};
   }
   /// For copying or comparing them.
@@ -27,15 +28,19 @@ class Budget {
   /// spend() checks the size of this buffer from now on. Returns the one before.
   const Bytes* watch_reply(const Bytes* reply) { return std::exchange(reply_, reply); }
   uint64_t work() const { return work_; }
+  /// Passes on what was spent since the last time. Returns as spend_work().
+  bool report_work();
 
   uint64_t instructions = script_instructions_max;
 
  private:
-  static constexpr uint64_t item_overhead_bytes = 80;
+  static constexpr uint64_t item_overhead_bytes = 80, reported_every_work = 1000;
 
+  Status check();
   Status exceeded() const;
 
   uint64_t work_ = 0, held_bytes_ = 0;
+  uint64_t reported_ = 0, check_at_ = reported_every_work;
   const Bytes* reply_ = nullptr;
 };
 

@@ -1,10 +1,13 @@
 #include "services/keys/store/draft.h"
 
+#include "engine/base/work.h"
+
 namespace asterism::keys {
 
 namespace {
 
 constexpr uint64_t read_work = 30, write_work = 30, scanned_work = 3;
+constexpr size_t changes_at_once = 256;
 
 }  // namespace
 
@@ -35,6 +38,15 @@ Status Draft::put(Bytes key, std::optional<Bytes> value) {
   TRY_STATUS(budget.spend(staged.is_new ? write_work : bytes / 128));
   if (staged.is_new) return budget.hold(key_bytes + bytes);
   return bytes > bytes_before ? budget.hold(bytes - bytes_before) : Status();
+}
+
+Status Draft::apply_to(OrderedMap& map) {
+  while (has_changes()) TRY_STATUS(map.apply(staged_.take_changes(changes_at_once)));
+  return {};
+}
+
+void Draft::drop_changes() {
+  while (has_changes()) spend_work(staged_.take_changes(changes_at_once).size());
 }
 
 Bytes end_of(BytesView prefix) {

@@ -21,7 +21,9 @@ class Draft {
   Status put(Bytes key, std::optional<Bytes> value);
 
   bool has_changes() const { return !staged_.changes().empty(); }
-  std::vector<OrderedMap::Change> take_changes() { return staged_.take_changes(); }
+  /// Both give way between some of the changes.
+  Status apply_to(OrderedMap& map);
+  void drop_changes();
 
   Budget budget;
 

@@ -14,7 +14,7 @@ struct SavedTree {
   Tree& reopen() {
     Bytes saved;
     EXPECT_TRUE(tree->save(saved));
-    EXPECT_TRUE(map.apply(draft->take_changes()));
+    EXPECT_TRUE(draft->apply_to(map));
     draft.emplace(map);
     tree.emplace(*draft, counter);
     EXPECT_TRUE(tree->load(saved));

@@ -266,6 +266,7 @@ class Connection final : Rounds::Client {
     pipeline_.flush();
     const bool has_failed = code != Code::ok && !(request.op == Op::exists && code == Code::no_node);
     if (request.op != Op::ping) server_.context.traffic.count(now() - arrived_at_, has_failed);
+    server_.context.executor.meter().note_request("ZooKeeper request", now() - arrived_at_);
     ++server_.replies;
     --server_.outstanding;
     arrived_.pop_front();
