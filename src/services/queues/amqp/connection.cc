@@ -95,7 +95,9 @@ class Connection {
   Task<Verdict> take_counted(Channel& channel, const Method& method) {
     const Instant began = now();
     Verdict verdict = co_await channel.take(method);
-    broker_.context.traffic.count(now() - began, !verdict);
+    const Duration took = now() - began;
+    broker_.context.traffic.count(took, !verdict);
+    broker_.context.executor.meter().note_request("AMQP method", took);
     co_return verdict;
   }
 

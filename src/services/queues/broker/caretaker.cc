@@ -87,7 +87,7 @@ Task<void> Caretaker::reclaim_disk() {
     const bool is_small = backlog < Queues::watched_backlog_bytes;
     const bool has_fallen = peak >= reclaimed_bytes_least && backlog <= peak / 4;
     if (has_fallen || (may_hold_earlier_backlog && is_small && groups_.lacks_disk())) {
-      if (const Status freed = co_await member_.state().reclaim(); !freed)
+      if (const Status freed = co_await reclaim(); !freed)
         member_.options.log.warning("the disk of deleted messages is not freed: {}", freed.error().message);
       may_hold_earlier_backlog = false;
       peak = backlog;
@@ -95,6 +95,15 @@ Task<void> Caretaker::reclaim_disk() {
       co_await groups_.caretaker_news().wait();
     }
   }
+}
+
+/// Large values of several services share files, which go only when the whole store is written again.
+Task<Status> Caretaker::reclaim() {
+  if (groups_.lacks_disk()) return member_.state().reclaim();
+  std::vector<KeyValueStore::Range> ranges;
+  for (const uint32_t group : groups_.known())
+    if (groups_.replica(group) != nullptr) ranges.push_back(group::StoredMap::range_of(groups_.id(group)));
+  return member_.state().reclaim(std::move(ranges));
 }
 
 bool Caretaker::has_errands(uint32_t group) const {
@@ -120,6 +129,7 @@ Task<Status> Caretaker::run_round(uint32_t group) {
   // Errands that come during the refresh may be due to later changes of the topology.
   const uint64_t end = groups_.replica(group)->head().errands_end();
   CO_TRY_STATUS(co_await exchanges_.refresh());
+  co_await member_.local_groups.between_entries(groups_.id(group));
   const Records* records = groups_.replica(group);
   if (records == nullptr) co_return Status();
   CO_TRY(const Round round, plan_round(*records, end));

@@ -31,6 +31,7 @@ class Caretaker {
   Task<void> watch_holders();
   Task<void> drop_dead(NodeId node, std::vector<Held> held);
   Task<void> reclaim_disk();
+  Task<Status> reclaim();
   Task<void> watch_errands();
   bool has_errands(uint32_t group) const;
   Task<void> run_errands(uint32_t group);

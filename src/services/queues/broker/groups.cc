@@ -10,6 +10,8 @@ class QueueGroups::Machine final : public GroupMachine, Queues::Effects {
   Machine(const Context& context, WaitQueue& caretaker_news)
       : GroupMachine(context), queues(map(), *this, context.defects), caretaker_news_(caretaker_news) {}
 
+  bool gives_way() const override { return true; }
+
   Queues queues;
 
  private:
