@@ -21,7 +21,10 @@ CountedCall::CountedCall(const Caller& caller)
     : context_(caller.context), begun_(context_ != nullptr ? context_->executor.now() : Instant()) {}
 
 void CountedCall::end(bool failed) const {
-  if (context_ != nullptr) context_->traffic.count(context_->executor.now() - begun_, failed);
+  if (context_ == nullptr) return;
+  const Duration took = context_->executor.now() - begun_;
+  context_->traffic.count(took, failed);
+  context_->executor.meter().note_request("JSON-RPC call", took);
 }
 
 AuditedRewrite::~AuditedRewrite() {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "engine/base/work.h"
 #include "services/ledgers/ethereum/development_accounts.h"
 #include "services/ledgers/ethereum/fill.h"
 #include "services/ledgers/ethereum/filters.h"
@@ -313,7 +314,8 @@ Result<Bytes> DeveloperChain::run(const command::Import& import) {
 
 Result<Bytes> DeveloperChain::run(const command::Mine& mine) {
   if (mine.blocks > blocks_at_once_max) return refuse("at most {} blocks at once", blocks_at_once_max);
-  for (uint64_t i = 0; i < mine.blocks; ++i) {
+  constexpr uint64_t block_work = 200;
+  for (uint64_t i = 0; i < mine.blocks && spend_work(block_work); ++i) {
     BlockHeader header = next_header(reader_, now_s());
     if (mine.interval_s > 0 && !settings_.position.timestamp)
       settings_.position.timestamp = header.timestamp = latest_timestamp() + mine.interval_s;

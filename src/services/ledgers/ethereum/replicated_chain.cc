@@ -82,6 +82,7 @@ class ReplicatedChain::Replica final : public group::StoredMachine {
   const DeveloperChain& chain() const { return chain_; }
   DeveloperChain& chain() { return chain_; }
   const group::StoredMap& map() const { return map_; }
+  bool gives_way() const override { return true; }
 
  private:
   Result<Bytes> take(const group::Entry&, BytesView command) override {
@@ -310,6 +311,7 @@ Task<Result<Bytes>> ReplicatedChain::answer_as_leader(Bytes bytes) {
   };
   if (reader.empty() || has_other_rules || (genesis_ && began_otherwise() && replica->chain().untouched())) {
     CO_TRY(std::ignore, co_await propose_once(command::Begin{}, context_.executor.now() + answer_limit));
+    co_await context_.member.local_groups.between_entries(group_.id());
   }
   if (source_ && !reader.settings().fork && !std::exchange(warned_, true))
     context_.log.warning(
@@ -325,6 +327,7 @@ Task<Result<Bytes>> ReplicatedChain::answer_as_leader(Bytes bytes) {
   Result<Attempt> answered = co_await answer_question(
       {std::move(question.method), std::move(question.parameters), question.now_ms / 1000}, replica->map(),
       [this, replica]() -> std::unique_ptr<FrozenMap> {
+        if (replica->map().is_partly_written()) return nullptr;
         return std::make_unique<group::FrozenMap>(context_.member.state(), group_.id(), replica->map());
       });
   co_return encode_attempt(std::move(answered));

@@ -250,7 +250,11 @@ Task<Result<Attempt>> ServedChain::answer_question(Question question, const Orde
     std::vector<std::string> printed{};
   };
   const auto work = std::make_shared<Work>(Work{std::move(question), take_view(number, map)});
-  if (work->view == nullptr) work->view = std::make_shared<View>(&map, questions_, freeze());
+  if (work->view == nullptr) {
+    std::unique_ptr<FrozenMap> frozen = freeze();
+    if (frozen == nullptr) co_return fail(too_many_calls());
+    work->view = std::make_shared<View>(&map, questions_, std::move(frozen));
+  }
   CO_TRY_STATUS(co_await run_blocking(disk_, [work] {
     const Question& asked = work->question;
     work->members = ledgers::answer(asked.method, asked.parameters, work->view->recent, asked.now_s, work->printed);

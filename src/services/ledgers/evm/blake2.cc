@@ -3,6 +3,8 @@
 #include <bit>
 #include <utility>
 
+#include "engine/base/work.h"
+
 namespace asterism::ledgers {
 namespace {
 
@@ -48,7 +50,10 @@ void round(Words& v, const Words& m) {
 
 template <size_t... numbers>
 void run_rounds(Words& v, const Words& m, uint32_t count, std::index_sequence<numbers...>) {
-  for (; count >= sizeof...(numbers); count -= sizeof...(numbers)) (round<numbers>(v, m), ...);
+  for (; count >= sizeof...(numbers); count -= sizeof...(numbers)) {
+    (round<numbers>(v, m), ...);
+    spend_work(1);
+  }
   ((numbers < count ? round<numbers>(v, m) : void()), ...);
 }
 

@@ -36,6 +36,14 @@ ASTERISM_HANDLER void jump_if(Frame& frame, const uint8_t* pc, uint256* top, int
   [[clang::musttail]] return next(frame, frame.code.begin() + destination, top - 2, gas, table);
 }
 
+/// Every loop comes by here.
+Outcome pass_destination(Frame& frame, uint256*, int64_t& gas) {
+  constexpr int64_t reported_every_gas = 16'000;
+  if (frame.reported_gas - gas > reported_every_gas) [[unlikely]]
+    report_gas(frame, gas);
+  return Outcome::running;
+}
+
 ASTERISM_HANDLER void program_counter(Frame& frame, const uint8_t* pc, uint256* top, int64_t gas,
                                       const Instruction* table) {
   if (!check_stack<op_pc>(frame, top)) return;
@@ -78,7 +86,7 @@ void add_control(InstructionTable& table) {
   table[op_jump].handler = jump;
   table[op_jumpi].handler = jump_if;
   table[op_pc].handler = program_counter;
-  set<op_jumpdest>(table, [](uint256*) {});
+  set<op_jumpdest, pass_destination>(table);
   set<op_pop>(table, [](uint256*) {});
   set<op_push0>(table, [](uint256* top) { top[1] = {}; });
   add_pushes(table, std::make_index_sequence<32>{});

@@ -5,6 +5,7 @@
 #include <type_traits>
 #include <vector>
 
+#include "engine/base/work.h"
 #include "services/ledgers/evm/extension_field.h"
 
 namespace asterism::ledgers {
@@ -61,6 +62,7 @@ Point<Field> operator+(const Point<Field>& p, const Point<Field>& q) {
 /// Bit by bit: for scalars of few bits that are set.
 template <class Field>
 Point<Field> operator*(const Point<Field>& point, const Limbs<1>& scalar) {
+  spend_work(1000);
   Point<Field> result;
   for (size_t i = 64; i-- > 0;) {
     result = twice(result);
@@ -72,6 +74,7 @@ Point<Field> operator*(const Point<Field>& point, const Limbs<1>& scalar) {
 /// By four bits at a time.
 template <class Field>
 Point<Field> operator*(const Point<Field>& point, const Limbs<4>& scalar) {
+  spend_work(4000);
   std::array<Point<Field>, 16> multiples;
   for (size_t i = 1; i < multiples.size(); ++i) multiples[i] = multiples[i - 1] + point;
   Point<Field> result;
@@ -90,6 +93,7 @@ Point<Field> sum_of_products(const std::vector<Point<Field>>& points, const std:
   const size_t digits = (256 + digit_bits - 1) / digit_bits;
   Point<Field> total;
   for (size_t digit = digits; digit-- > 0;) {
+    spend_work(20 * points.size());
     std::vector<Point<Field>> buckets((size_t{1} << digit_bits) - 1);
     for (size_t i = 0; i < points.size(); ++i) {
       size_t value = 0;
@@ -151,6 +155,7 @@ Fp12<Fp> miller_loop(std::vector<Pair<Fp>>& pairs, const Limbs<n>& number, Multi
   while (!bit_of(number, --bit)) {
   }
   while (bit-- > 0) {
+    spend_work(100 * pairs.size());
     f = square(f);
     add_lines(pairs, nullptr, f, multiply_line);
     if (bit_of(number, bit)) add_lines(pairs, &points, f, multiply_line);

@@ -1,8 +1,11 @@
 // What one running call has: its stack, its memory and its place in the world.
 #pragma once
 
+#include <algorithm>
 #include <cstdlib>
+#include <utility>
 
+#include "engine/base/work.h"
 #include "services/ledgers/evm/journaled_state.h"
 #include "services/ledgers/evm/message.h"
 #include "services/ledgers/evm/revision.h"
@@ -55,12 +58,24 @@ struct Frame {
   JournaledState& state;
   Machine& machine;
   Revision revision;
-  BytesView return_data{};  // of the last call that this one made
+  BytesView return_data{};             // of the last call that this one made
+  int64_t reported_gas = message.gas;  // what was left at the last report_gas()
 
   // How it ended.
   Outcome outcome = Outcome::running;
   int64_t gas_left = 0;
   BytesView output{};
 };
+
+/// Counts gas as work, and so may give way. A call that fails takes all its gas without working, so much counts as a
+/// millisecond at most.
+inline void spend_gas(int64_t gas) {
+  constexpr int64_t gas_per_work = 16, gas_most = gas_per_work * (1ms / work_unit);
+  spend_work(static_cast<uint64_t>(std::clamp<int64_t>(gas, 0, gas_most) / gas_per_work));
+}
+
+inline void report_gas(Frame& frame, int64_t gas_left) {
+  spend_gas(std::exchange(frame.reported_gas, gas_left) - gas_left);
+}
 
 }  // namespace asterism::ledgers

@@ -81,6 +81,7 @@ CallResult Machine::run(const Message& message, const Code& code, BytesView inpu
               .machine = *this,
               .revision = revision_};
   next(frame, code.begin(), frame.empty, message.gas, instructions_);
+  report_gas(frame, frame.gas_left);
   return {frame.outcome, frame.gas_left, frame.output};
 }
 
@@ -90,6 +91,7 @@ CallResult Machine::run_precompile(const Message& message) {
   if (gas > message.gas) return {Outcome::out_of_gas, 0};
   Bytes& output = workspace(message.depth).precompile_output;
   output.clear();
+  spend_gas(gas);
   if (!precompile.run(message.input, revision_, output)) return {Outcome::precompile_failure, 0};
   return {Outcome::success, message.gas - gas, output};
 }
