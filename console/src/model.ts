@@ -8,6 +8,15 @@ export interface Traffic {
   sent_bytes_s: number;
   median_ms: number;
   slow_ms: number;
+  /** Earlier releases do not report it. */
+  loop_percent?: number;
+}
+
+export interface SlowRequest {
+  service: string;
+  operation: string;
+  ms: number;
+  age_s: number;
 }
 
 export interface Load {
@@ -16,6 +25,7 @@ export interface Load {
   /** Of all services together, and of each. */
   traffic?: Traffic;
   services?: Record<string, Traffic>;
+  slow_requests?: SlowRequest[];
   reads_s?: number;
   writes_s?: number;
   failures_s?: number;

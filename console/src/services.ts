@@ -4,7 +4,7 @@ import {h, rows, say, table} from "./dom";
 import {get, Poll} from "./live";
 import {bytes, count, duration, milliseconds, short, type Traffic, type View} from "./model";
 
-const holdingsEveryMs = 5000;
+const holdingsEveryMs = 5000, slowRequestsMax = 5;
 
 /** A member of GET /holdings. */
 interface Holdings {
@@ -21,10 +21,18 @@ function describe({holds, holds_more}: Holdings): string {
 /** Rates add up; latencies are those of the slowest node. */
 function ofCluster(view: View, service: string): Traffic {
   const all = view.nodes.flatMap((node) => node.load?.services?.[service] ?? []);
-  const sum = (key: keyof Traffic) => all.reduce((total, traffic) => total + traffic[key], 0);
-  const highest = (key: keyof Traffic) => Math.max(0, ...all.map((traffic) => traffic[key]));
+  const sum = (key: keyof Traffic) => all.reduce((total, traffic) => total + (traffic[key] ?? 0), 0);
+  const highest = (key: keyof Traffic) => Math.max(0, ...all.map((traffic) => traffic[key] ?? 0));
   return {requests_s: sum("requests_s"), errors_s: sum("errors_s"), received_bytes_s: sum("received_bytes_s"),
-          sent_bytes_s: sum("sent_bytes_s"), median_ms: highest("median_ms"), slow_ms: highest("slow_ms")};
+          sent_bytes_s: sum("sent_bytes_s"), median_ms: highest("median_ms"), slow_ms: highest("slow_ms"),
+          loop_percent: sum("loop_percent")};
+}
+
+function describeSlowest(view: View): string {
+  const all = view.nodes.flatMap((node) => (node.load?.slow_requests ?? []).map((request) => ({...request, node: node.name})));
+  const parts = all.sort((a, b) => b.ms - a.ms).slice(0, slowRequestsMax)
+    .map(({service, operation, ms, node}) => `${operation} (${service}, ${node}) ${ms} ms`);
+  return parts.length === 0 ? "" : `Slowest requests of the last minute: ${parts.join("; ")}`;
 }
 
 function wrongUnlessZero(value: number): HTMLElement {
@@ -34,8 +42,10 @@ function wrongUnlessZero(value: number): HTMLElement {
 export class Services {
   private readonly body = h("tbody");
   private readonly span = h("span", {class: "hint"});
+  private readonly slowest = h("p", {class: "hint slowest"});
   readonly element = h("section", {class: "panel services"}, h("h2", {}, "Services", this.span),
-    table("stacked", ["service", "", "requests/s", "errors/s", "p50", "p99", "in/s", "out/s", "leaderless", "holds"], this.body));
+    table("stacked", ["service", "", "requests/s", "errors/s", "p50", "p99", "in/s", "out/s", "loop %", "leaderless", "holds"],
+      this.body), this.slowest);
   private readonly lines = new Map<string, Sparkline>();
   private holdings: Record<string, Holdings> = {};
   readonly poll = new Poll(holdingsEveryMs, async () => {
@@ -47,11 +57,13 @@ export class Services {
   update(view: View): void {
     const names = new Set(view.nodes.flatMap((node) => Object.keys(node.load?.services ?? {})));
     say(this.span, `curves show the last ${duration(this.curves.spanMs / 1000)}`);
+    say(this.slowest, describeSlowest(view));
     rows(this.body, [...names].map((name) => ({name})), "No node serves yet.", ({name}) => {
       const traffic = ofCluster(view, name), holdings = this.holdings[name];
       return [name, "", short(traffic.requests_s), wrongUnlessZero(traffic.errors_s), milliseconds(traffic.median_ms),
               milliseconds(traffic.slow_ms), bytes(traffic.received_bytes_s), bytes(traffic.sent_bytes_s),
-              wrongUnlessZero(view.leaderless[name] ?? 0), holdings ? describe(holdings) : "–"];
+              (traffic.loop_percent ?? 0).toFixed(1), wrongUnlessZero(view.leaderless[name] ?? 0),
+              holdings ? describe(holdings) : "–"];
     });
     [...names].forEach((name, i) => {
       if (!this.lines.has(name)) this.lines.set(name, new Sparkline());

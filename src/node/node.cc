@@ -33,6 +33,7 @@ const char* to_string(NodeState state) {
 Node::Parts::~Parts() {
   // Tasks of any part may wait in another: all of them go before the first part does.
   tasks.cancel();
+  ports.executor.meter().on_hold({});
   http.reset();
   if (backups) backups->stop();
   for (auto& [name, served] : services) served->stop();
@@ -57,6 +58,7 @@ void Node::Parts::make_parts() {
     co_return Bytes();
   });
   answer_load_surveys(*member);
+  ports.executor.meter().on_hold([this](const LoopMeter::Timed& hold) { note_hold(hold); });
   handle_departures();
   make_services();
   losses = std::make_unique<Losses>(member->cluster, *shard_service);
@@ -70,6 +72,7 @@ void Node::Parts::make_services() {
   http_guard = std::make_unique<HttpGuard>(config.authentication ? HttpGuard(*authenticator, access, secret)
                                                                  : HttpGuard(secret));
   for (const ServiceDescriptor& service : all_services()) {
+    const ChargedTo charged = charge(service);
     for (const std::string_view resources : service.resources) access.declare_resources(resources);
     if (!service.required) {
       services[std::string(service.name)] = service.make(context_for(service));
@@ -134,6 +137,7 @@ void Node::Parts::listen_for_services(NodeInfo& own) {
       log.warning("{} are not served: with logins, and beyond loopback, they need {}", port.clients,
                   port.secret->option);
     if (address.port == 0) continue;
+    const ChargedTo charged = charge(service);
     if (Status listening = services.find(service.name)->second->listen(port.name, address); !listening) {
       unserved.push_back(fmt::format("{} are not served: {}", port.clients, listening.error().message));
       log.warning("{}", unserved.back());
@@ -150,6 +154,7 @@ void Node::Parts::listen_for_services(NodeInfo& own) {
 
 Status Node::Parts::listen_for_shards() {
   const std::string_view port = shard_descriptor().ports.front().name;
+  const ChargedTo charged = charge(shard_descriptor());
   return shard_service->listen(port, config.service_address(port));
 }
 
@@ -255,11 +260,17 @@ Task<Status> Node::start_all() {
   CO_TRY(const bool rebuilding, co_await has_mark(parts.ports.disk, rebuilding_mark));
   parts.make_parts();
   parts.rebuilding = rebuilding;
-  CO_TRY_STATUS(parts.shard_service->start_replica(rebuilding));
+  {
+    const ChargedTo charged = parts.charge(shard_descriptor());
+    CO_TRY_STATUS(parts.shard_service->start_replica(rebuilding));
+  }
   parts.tasks.spawn(parts.watch_for_failure());
   CO_TRY_STATUS(co_await parts.join());
   CO_TRY_STATUS(co_await parts.skip_needless_rebuild());
-  CO_TRY_STATUS(parts.shard_service->start_upkeep([&parts] { return parts.may_leave(); }));
+  {
+    const ChargedTo charged = parts.charge(shard_descriptor());
+    CO_TRY_STATUS(parts.shard_service->start_upkeep([&parts] { return parts.may_leave(); }));
+  }
   parts.tasks.spawn(parts.mark_levels());
   parts.tasks.spawn(parts.keep_marking_log_end());
   parts.tasks.spawn(parts.record_divergences());
@@ -278,8 +289,10 @@ Task<Status> Node::start_all() {
   parts.tasks.spawn(parts.serve_clients());
   // Nobody watches a simulated node.
   if (parts.tuning.environment != nullptr) parts.tasks.spawn(parts.sample_traffic());
-  for (const ServiceDescriptor& service : all_services())
+  for (const ServiceDescriptor& service : all_services()) {
+    const ChargedTo charged = parts.charge(service);
     if (!service.required && !parts.config.is_off(service)) parts.services.find(service.name)->second->start();
+  }
   co_return Status{};
 }
 

@@ -18,7 +18,31 @@ std::vector<const ServiceDescriptor*> Node::Parts::services_on() const {
 }
 
 Traffic Node::Parts::traffic_of(const ServiceDescriptor& service) const {
-  return service.required ? shard_service->traffic() : meters.at(service.name).traffic;
+  Traffic traffic = service.required ? shard_service->traffic() : meters.at(service.name).traffic;
+  traffic.loop_time = ports.executor.meter().time_of(account_of(service));
+  return traffic;
+}
+
+static std::string_view account_name(LoopAccount account) {
+  return account == 0 ? "cluster" : all_services()[account - 1].name;
+}
+
+void Node::Parts::note_hold(const LoopMeter::Timed& hold) {
+  constexpr Duration warned_least = 250ms;
+  ++holds[{hold.account, hold.operation}];
+  const std::string text = fmt::format("the event loop was held for {} ms of processor time by {}{}", hold.time / 1ms,
+                                       account_name(hold.account), hold.operation.empty() ? "" : ": " + hold.operation);
+  hold.time > warned_least ? log.warning("{}", text) : log.info("{}", text);
+}
+
+boost::json::array Node::Parts::slow_requests() const {
+  boost::json::array all;
+  for (const LoopMeter::Timed& request : ports.executor.meter().slow_requests())
+    all.push_back({{"service", account_name(request.account)},
+                   {"operation", request.operation},
+                   {"ms", request.time / 1ms},
+                   {"age_s", (ports.executor.now() - request.ended) / 1s}});
+  return all;
 }
 
 void Node::Parts::visit_traffic(const TrafficVisitor& visit) {
@@ -54,6 +78,7 @@ void Node::Parts::add_traffic(boost::json::object& to) {
   visit_traffic([&](std::string_view name, TrafficWindow& window, const Traffic& traffic) {
     traffic_place(to, name) = window.rates(ports.executor.now(), traffic);
   });
+  to["slow_requests"] = slow_requests();
 }
 
 boost::json::object Node::Parts::history_object() {
@@ -93,7 +118,12 @@ void Node::Parts::report_services(MetricsPage& page) const {
                    traffic.time, label);
     page.gauge("asterism_service_groups_leaderless", "Groups of the cluster without a leader or a majority.",
                static_cast<double>(leaderless.at(std::string(service->name))), label);
+    page.counter("asterism_service_loop_seconds_total", "Time that the event loop worked for the service.",
+                 traffic.loop_time, label);
   }
+  for (const auto& [of, count] : holds)
+    page.counter("asterism_loop_holds_total", "Turns of the event loop that took over 50 ms of processor time.", count,
+                 {{"service", account_name(of.first)}, {"operation", of.second}});
 }
 
 static boost::json::object holdings_object(const Holdings& holdings) {
@@ -118,13 +148,19 @@ Task<boost::json::object> Node::holdings(Instant deadline) {
   co_return all;
 }
 
-static HttpHandler counted_handler(HttpHandler handler, bool counts_itself, Executor& executor, Traffic& traffic) {
-  return [handler = std::move(handler), counts_itself, &executor, &traffic](HttpRequest request) -> Task<HttpResponse> {
+static HttpHandler counted_handler(ServiceRoute route, LoopAccount account, Executor& executor, Traffic& traffic) {
+  return [route = std::move(route), account, &executor, &traffic](HttpRequest request) -> Task<HttpResponse> {
     const Instant begun = executor.now();
+    executor.meter().charge(account);
+    name_operation(route.path);
     traffic.received_bytes += request.body.size();
-    HttpResponse response = co_await handler(std::move(request));
+    HttpResponse response = co_await route.handler(std::move(request));
     traffic.sent_bytes += response.body.size();
-    if (!counts_itself) traffic.count_http(executor.now() - begun, response.status);
+    if (!route.counts_itself) {
+      traffic.count_http(executor.now() - begun, response.status);
+      executor.meter().note_request(route.path, executor.now() - begun);
+    }
+    executor.meter().charge(0);
     co_return response;
   };
 }
@@ -136,7 +172,7 @@ std::vector<ServiceRoute> Node::service_routes() {
   for (const ServiceDescriptor* service : parts.services_on()) {
     Traffic& traffic = parts.meters.at(service->name).traffic;
     for (ServiceRoute& route : parts.services.find(service->name)->second->routes()) {
-      route.handler = counted_handler(std::move(route.handler), route.counts_itself, parts.ports.executor, traffic);
+      route.handler = counted_handler(route, account_of(*service), parts.ports.executor, traffic);
       all.push_back(std::move(route));
     }
   }

@@ -33,6 +33,11 @@ inline std::string level_mark(FeatureLevel level) { return fmt::format("feature_
 /// The first service is the one of shards.
 inline const ServiceDescriptor& shard_descriptor() { return all_services().front(); }
 
+/// The event loop's account of one of all_services().
+inline LoopAccount account_of(const ServiceDescriptor& service) {
+  return static_cast<LoopAccount>(&service - all_services().data() + 1);
+}
+
 enum class DrainPhase : uint8_t { none, waiting, draining, drained };
 
 /// In the order in which they are made; destroyed from the end, tasks first.
@@ -54,8 +59,9 @@ struct Node::Parts {
   Instant steady_since;                    // when a node went up or down for this one, the latest time
 
   LatencyHistogram loop_lag;
-  std::map<std::string_view, MeteredPorts> meters;  // by service
-  std::unique_ptr<IsolatingNetwork> isolation;      // in a local cluster, between rpc and the network
+  std::map<std::pair<LoopAccount, std::string>, uint64_t> holds;  // of the loop, by account and operation
+  std::map<std::string_view, MeteredPorts> meters;                // by service
+  std::unique_ptr<IsolatingNetwork> isolation;                    // in a local cluster, between rpc and the network
   std::unique_ptr<ShardStore> store;
   std::unique_ptr<Member> member;
   AccessState access;
@@ -108,6 +114,9 @@ struct Node::Parts {
   boost::json::object history_object();
   std::map<std::string, uint64_t> count_leaderless() const;
   void report_services(MetricsPage& page) const;
+  ChargedTo charge(const ServiceDescriptor& service) const { return {ports.executor.meter(), account_of(service)}; }
+  void note_hold(const LoopMeter::Timed& hold);
+  boost::json::array slow_requests() const;
   bool is_lone_founder() const { return !config.joined && config.seeds.size() == 1; }
   Task<void> record_divergences();
   Task<Status> mark_log_end();

@@ -23,12 +23,14 @@ boost::json::object TrafficWindow::rates(Instant now, const Traffic& traffic) co
   };
   const LatencyHistogram time = traffic.time.since(older_.traffic.time);
   const auto ms = [&](double share) { return std::chrono::duration<double, std::milli>(time.quantile(share)).count(); };
+  const std::chrono::duration<double> loop_time = traffic.loop_time - older_.traffic.loop_time;
   return {{"requests_s", rate(&Traffic::requests)},
           {"errors_s", rate(&Traffic::errors)},
           {"received_bytes_s", rate(&Traffic::received_bytes)},
           {"sent_bytes_s", rate(&Traffic::sent_bytes)},
           {"median_ms", ms(0.5)},
-          {"slow_ms", ms(slow_quantile)}};
+          {"slow_ms", ms(slow_quantile)},
+          {"loop_percent", 100 * loop_time.count() / seconds}};
 }
 
 boost::json::object TrafficWindow::history(Instant now) const {

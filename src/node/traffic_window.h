@@ -19,8 +19,8 @@ class TrafficWindow {
 
   /// Call it every `sample_every`.
   void sample(Instant now, const Traffic& traffic);
-  /// Since the last sample but one: requests_s, errors_s, received_bytes_s, sent_bytes_s, median_ms and slow_ms, which
-  /// is the 99th percentile. The latencies are 0 without a timed request.
+  /// Since the last sample but one: requests_s, errors_s, received_bytes_s, sent_bytes_s, loop_percent, median_ms and
+  /// slow_ms, which is the 99th percentile. The latencies are 0 without a timed request.
   boost::json::object rates(Instant now, const Traffic& traffic) const;
   /// The arrays `requests` and `slow_us` have an item for each `step_s` seconds. The last step ended `age_s` ago.
   boost::json::object history(Instant now) const;

@@ -25,7 +25,7 @@ constexpr RateField rate_fields[] = {
     {"received_bytes_s", "in/s", &TrafficRates::received_bytes_s, short_bytes},
     {"sent_bytes_s", "out/s", &TrafficRates::sent_bytes_s, short_bytes},
 };
-constexpr size_t rate_width = 7, leaderless_width = 12;
+constexpr size_t rate_width = 7, leaderless_width = 12, slow_requests_max = 5;
 
 /// Null if the member is missing or no object.
 const boost::json::object* object_at(const boost::json::object* in, std::string_view path) {
@@ -41,7 +41,7 @@ const boost::json::object* leaderless_counts(const std::vector<NodeAnswer>& answ
   return counts;
 }
 
-std::string service_line(const ServiceRow& row, size_t name_width) {
+std::string service_line(const ServiceRow& row, size_t name_width, bool shows_loop) {
   std::string line = fmt::format("{:<{}}", row.name, name_width);
   for (const RateField& field : rate_fields) {
     const double value = row.traffic.*field.value;
@@ -49,6 +49,8 @@ std::string service_line(const ServiceRow& row, size_t name_width) {
         fmt::format("{:>{}}", field.is_latency && value == 0 ? "-" : field.text(value), rate_width);
     line += field.value == &TrafficRates::errors_s && value > 0 ? coloured(cell, Colour::red) : cell;
   }
+  const std::optional<double>& loop = row.traffic.loop_percent;
+  if (shows_loop) line += fmt::format("{:>{}}", loop ? fmt::format("{:.1f}", *loop) : "-", rate_width);
   if (!row.leaderless && !row.holdings) return line;
   const std::string cell =
       fmt::format("{:>{}}", row.leaderless ? std::to_string(*row.leaderless) : "-", leaderless_width);
@@ -63,6 +65,8 @@ TrafficRates TrafficRates::from(const boost::json::object& told) {
   for (const RateField& field : rate_fields)
     if (const boost::json::value* value = told.if_contains(field.key); value != nullptr && value->is_number())
       rates.*field.value = value->to_number<double>();
+  if (const boost::json::value* loop = told.if_contains("loop_percent"); loop != nullptr && loop->is_number())
+    rates.loop_percent = loop->to_number<double>();
   return rates;
 }
 
@@ -71,12 +75,14 @@ TrafficRates& TrafficRates::operator+=(const TrafficRates& other) {
     double& own = this->*field.value;
     own = field.is_latency ? std::max(own, other.*field.value) : own + other.*field.value;
   }
+  if (other.loop_percent) loop_percent = loop_percent.value_or(0) + *other.loop_percent;
   return *this;
 }
 
 boost::json::object TrafficRates::json() const {
   boost::json::object out;
   for (const RateField& field : rate_fields) out[field.key] = this->*field.value;
+  if (loop_percent) out["loop_percent"] = *loop_percent;
   return out;
 }
 
@@ -113,10 +119,13 @@ std::vector<std::string> service_lines(const std::vector<ServiceRow>& rows) {
   for (const ServiceRow& row : rows) name_width = std::max(name_width, row.name.size());
   std::string header = fmt::format("{:<{}}", first_heading, name_width);
   for (const RateField& field : rate_fields) header += fmt::format("{:>{}}", field.heading, rate_width);
+  const bool shows_loop =
+      std::ranges::any_of(rows, [](const ServiceRow& row) { return row.traffic.loop_percent.has_value(); });
+  if (shows_loop) header += fmt::format("{:>{}}", "loop%", rate_width);
   header += fmt::format("{:>{}}", "leaderless", leaderless_width);
   if (std::ranges::any_of(rows, [](const ServiceRow& row) { return row.holdings.has_value(); })) header += "  holds";
   std::vector<std::string> lines{dim(header)};
-  for (const ServiceRow& row : rows) lines.push_back(service_line(row, name_width));
+  for (const ServiceRow& row : rows) lines.push_back(service_line(row, name_width, shows_loop));
   return lines;
 }
 
@@ -130,6 +139,33 @@ boost::json::array services_json(const std::vector<ServiceRow>& rows) {
     all.push_back(std::move(out));
   }
   return all;
+}
+
+boost::json::array slow_requests(const std::vector<NodeAnswer>& answers) {
+  boost::json::array all;
+  for (const NodeAnswer& answer : answers) {
+    const boost::json::value* told = answer.status ? find_member(*answer.status, "load.slow_requests") : nullptr;
+    if (told == nullptr || !told->is_array()) continue;
+    for (const boost::json::value& request : told->get_array())
+      if (request.is_object()) all.emplace_back(request).get_object()["node"] = answer.config.name;
+  }
+  const auto ms = [](const boost::json::value& request) { return integer_member(request.get_object(), "ms"); };
+  std::ranges::sort(all, std::greater(), ms);
+  all.resize(std::min(all.size(), slow_requests_max));
+  return all;
+}
+
+std::vector<std::string> slow_request_lines(const boost::json::array& requests) {
+  if (requests.empty()) return {};
+  constexpr std::string_view columns = "{:<14}{:>7}{:>7}  {:<6}{}";
+  std::vector<std::string> lines{dim(fmt::format(columns, "slow request", "ms", "s ago", "node", "operation"))};
+  for (const boost::json::value& each : requests) {
+    const boost::json::object& request = each.get_object();
+    const auto text = [&](const char* key) { return printable(text_member(request, key)); };
+    lines.push_back(fmt::format(columns, "  " + text("service"), integer_member(request, "ms"),
+                                integer_member(request, "age_s"), text("node") + " ", text("operation")));
+  }
+  return lines;
 }
 
 std::string holdings_text(const boost::json::object& holdings) {

@@ -8,7 +8,8 @@ namespace asterism {
 /// As node/traffic_window.h reports them.
 struct TrafficRates {
   double requests_s = 0, errors_s = 0, received_bytes_s = 0, sent_bytes_s = 0;
-  double median_ms = 0, slow_ms = 0;  // of several nodes: the highest
+  double median_ms = 0, slow_ms = 0;     // of several nodes: the highest
+  std::optional<double> loop_percent{};  // earlier releases do not report it
 
   static TrafficRates from(const boost::json::object& told);
   TrafficRates& operator+=(const TrafficRates& other);
@@ -30,6 +31,11 @@ std::vector<ServiceRow> service_rows(const std::vector<NodeAnswer>& answers, con
 /// A header and a line for each row; nothing without rows.
 std::vector<std::string> service_lines(const std::vector<ServiceRow>& rows);
 boost::json::array services_json(const std::vector<ServiceRow>& rows);
+/// The slowest requests of the last minute, the slowest first: the items of each load's `slow_requests`, with their
+/// `node`.
+boost::json::array slow_requests(const std::vector<NodeAnswer>& answers);
+/// A header and a line for each; nothing without requests.
+std::vector<std::string> slow_request_lines(const boost::json::array& requests);
 /// "2 topics, 1 partition"
 std::string holdings_text(const boost::json::object& holdings);
 

@@ -162,6 +162,7 @@ void TopView::take(const std::vector<NodeAnswer>& answers, Instant now) {
     shards_ = static_cast<uint64_t>(*total);
   change_ = change_under_way(answers);
   services_ = service_rows(answers);
+  slow_requests_ = slow_requests(answers);
   sort();
 }
 
@@ -267,6 +268,13 @@ std::string TopView::frame(TerminalSize size, bool keys) const {
   if (rows < nodes_.size() && room > 0)
     lines.push_back(dim(fmt::format("and {}", plural(nodes_.size() - rows, "more node"))));
   lines.insert(lines.end(), services.begin(), services.end());
+  // They get the rows that are left, if those hold a blank line, the header and one of them.
+  std::vector<std::string> slow = slow_request_lines(slow_requests_);
+  if (const size_t used = lines.size() + key_lines + 1; !slow.empty() && used + 2 <= size.rows) {
+    slow.resize(std::min<size_t>(slow.size(), size.rows - used));
+    lines.emplace_back();
+    lines.insert(lines.end(), slow.begin(), slow.end());
+  }
   if (keys) {
     while (lines.size() + 1 < size.rows) lines.emplace_back();
     lines.push_back(dim("q quit  sort: n name c cpu m mem a req r reads w writes f fail l p99 d disk"));
@@ -299,6 +307,7 @@ std::string TopView::json() const {
                            {"traffic", total.json()},
                            {"nodes", std::move(nodes)}};
   line["services"] = services_json(services_);
+  line["slow_requests"] = slow_requests_;
   if (change_) line["change"] = *change_;
   return boost::json::serialize(line);
 }

@@ -58,6 +58,7 @@ class TopView {
 
   std::vector<NodeSample> nodes_;
   std::vector<ServiceRow> services_;
+  boost::json::array slow_requests_;
   std::map<std::string, Before> before_;
   std::deque<std::pair<Instant, double>> history_;
   TopOrder order_ = TopOrder::name;

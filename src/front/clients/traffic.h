@@ -14,6 +14,7 @@ struct Traffic {
   uint64_t errors = 0;  // requests that were answered with an error, whoever caused it
   uint64_t received_bytes = 0, sent_bytes = 0;
   LatencyHistogram time;
+  Duration loop_time{0};  // of the event loop, also for work that no client has asked for; the node fills it in
 
   /// `took` is empty for a request that waits on purpose, such as a long poll.
   void count(std::optional<Duration> took, bool failed) {
@@ -31,6 +32,7 @@ struct Traffic {
     received_bytes += other.received_bytes;
     sent_bytes += other.sent_bytes;
     time += other.time;
+    loop_time += other.loop_time;
     return *this;
   }
 };

@@ -9,6 +9,8 @@ static void add_load(boost::json::object& sum, const boost::json::object& more);
 
 static void add_load_value(std::string_view key, boost::json::value& sum, const boost::json::value& more) {
   if (sum.is_object() && more.is_object()) return add_load(sum.get_object(), more.get_object());
+  if (key == "slow_requests" && sum.is_array() && more.is_array())
+    for (const boost::json::value& request : more.get_array()) sum.get_array().push_back(request);
   const bool is_time = key == "uptime_s" || key == "clock_us" || key == "last_s";
   if (is_time || !sum.is_number() || !more.is_number()) return;
   if (key.ends_with("_ms"))

@@ -312,7 +312,9 @@ Task<bool> HttpServer::serve_stream(Connection& connection, HttpRequestDecoder& 
 void HttpServer::count_request(Instant begun, int status) {
   const Duration took = executor_.now() - begun;
   counters_.request_time.record(took);
-  if (options_.traffic != nullptr) options_.traffic->count_http(took, status);
+  if (options_.traffic == nullptr) return;
+  options_.traffic->count_http(took, status);
+  executor_.meter().note_request("HTTP request", took);
 }
 
 Task<HttpResponse> HttpServer::answer_upgrade(const HttpRequest& request, const HttpRouter::WebSocketRoute& route) {

@@ -92,6 +92,7 @@ class Server::CallConnection {
     ticket.answered();
     const Duration took = server_.context_.executor.now() - begun;
     server_.context_.traffic.count(took, answered != Answered::well);
+    server_.context_.executor.meter().note_request(call.method, took);
     if (answered != Answered::unknown_method) server_.call_times_[call.method].record(took);
   }
 

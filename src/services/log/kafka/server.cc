@@ -76,7 +76,10 @@ class Server::Connection {
     context.traffic.count(waits_on_purpose(ApiKey{key}) ? std::nullopt : std::optional(took), !body);
     if (!body) co_return close(body.error());
     ticket.answer(std::move(*body));
-    if (find_api(key) != nullptr) server_.counters_.requests[key].record(took);
+    const Api* api = find_api(key);
+    if (api == nullptr) co_return;
+    server_.counters_.requests[key].record(took);
+    if (!waits_on_purpose(api->key)) context.executor.meter().note_request(api->name, took);
   }
 
   void close(const asterism::Error& why) {

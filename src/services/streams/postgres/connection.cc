@@ -176,6 +176,7 @@ class Connection final : session::Client {
     const SqlStatus status = co_await std::move(*task);
     if (is_request || !status)
       shared_.context.traffic.count(waits_on_purpose_ ? std::nullopt : std::optional(now() - began), !status);
+    if (is_request && !waits_on_purpose_) shared_.context.executor.meter().note_request("statement", now() - began);
     if (!status) {
       append_report(out(), Severity::error, status.error());
       session_.fail();

@@ -348,6 +348,8 @@ Task<void> Connection::run_request(std::unique_ptr<Work> work, Pipeline::Ticket 
     StatementCounters& of_kind = counters.statements[static_cast<size_t>(ran.kind)];
     of_kind.time.record(ended - ran.begun);
     if (ran.failed) ++of_kind.failed;
+    if (ended - ran.begun >= LoopMeter::slow_request_least) [[unlikely]]
+      server_.executor_.meter().note_request(to_string(ran.kind), ended - ran.begun);
   }
   latest_reads_ = ran.kind == StatementKind::read;
   server_.admission_.done();
