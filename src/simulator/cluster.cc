@@ -12,6 +12,7 @@ SimulatedCluster::SimulatedCluster(sim::Simulation& simulation, ClusterShape sha
     options.name = fmt::format("n{}", i + 1);
     options.disk = shape_.disk;
     sim::Machine& machine = simulation_.add_machine(std::move(options));
+    if (shape_.slice_work) machine.executor().set_slice_work(*shape_.slice_work);
     if (i < shape_.nodes) seeds.push_back({NodeId{i + 1}, machine.name(), machine.host(), 7000, place_of(i)});
   }
   for (uint32_t i = 0; i < shape_.clients; ++i) {

@@ -30,6 +30,7 @@ struct ClusterShape {
   std::set<std::string_view> services;
   Duration between_datacenters{0};  // one way
   NodeTuning tuning;
+  std::optional<uint64_t> slice_work;  // see Executor::set_slice_work()
   sim::DiskOptions disk;
   NetworkOf network_of = &sim::Machine::network;
   FeatureLevel founders_level = newest_feature_level;  // that their version supports

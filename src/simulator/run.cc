@@ -120,6 +120,7 @@ class Run {
   bool set_up_loads();
   bool loads_ended() const;
   void check_services();
+  void check_holds();
   bool settle();
   void count_purged();
   Task<void> look_for_differences(std::string& found, bool& done);
@@ -393,6 +394,20 @@ void Run::check_services() {
   if (has_services_) await("a comparison of services", compare_services(), check_limit);
 }
 
+/// The workloads' commands are short, so only short slices make them give way. No planted bug needs that.
+std::optional<uint64_t> choose_slice_work(sim::SeededRandom random, const Defects& defects) {
+  if (!defects.empty() || random.chance(0.5)) return std::nullopt;
+  return random.between(1, 40);
+}
+
+void Run::check_holds() {
+  constexpr Duration turn_most = 100ms;
+  for (size_t i = 0; i < simulation_.machine_count() && !verdict_.failed(); ++i)
+    if (const sim::Machine& machine = simulation_.machine(i); machine.longest_turn() > turn_most)
+      verdict_.fail(
+          fmt::format("the event loop of {} was held for {} ms", machine.name(), machine.longest_turn() / 1ms));
+}
+
 void Run::all() {
   nodes_ = options_.nodes.value_or(random_.chance(0.6) ? 3u : 5u);
   ClusterShape shape;
@@ -432,6 +447,7 @@ void Run::all() {
       has_services_ && !damage && choose_definitions(simulation_.stream(91), options_.defects, shape.tuning);
   // Batches of the log's workload have 70 to 150 bytes.
   shape.tuning.referenced_bytes_min = simulation_.stream(92).between(1, 250);
+  shape.slice_work = choose_slice_work(simulation_.stream(140), options_.defects);
   cluster_ = std::make_unique<SimulatedCluster>(simulation_, shape, journal_);
   load_ = std::make_unique<Load>(*cluster_, journal_, verdict_, plan);
   add_workloads(plan, register_plan, has_definitions);
@@ -468,6 +484,7 @@ void Run::end() {
 
 RunResult Run::go() {
   all();
+  check_holds();
   RunResult result;
   result.seed = options_.seed;
   result.nodes = nodes_;
