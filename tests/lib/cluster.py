@@ -5,6 +5,7 @@ import http.client
 import json
 import os
 import pathlib
+import re
 import select
 import signal
 import socket
@@ -12,6 +13,7 @@ import subprocess
 import threading
 import time
 import urllib.request
+import warnings
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 ASTERISM = os.environ.get("ASTERISM", str(ROOT / "build" / "release" / "asterism"))
@@ -43,6 +45,8 @@ HIGHEST_STANDARD_PORT = 18519  # of a machine's third core
 MINERS_PORT = 18303
 # Of the fixture small_disk.
 SMALL_DISK_MB = 320
+# Of processor time, in one turn of a node's event loop.
+HOLD_MS_MAX = 250
 
 
 def wait_until(condition, seconds, what, every=0.02):
@@ -178,6 +182,14 @@ class Cluster:
         self.end()
         if kind is not None:
             print(self.log_tails())
+        elif held := [hold for hold in self.holds() if hold[0] > HOLD_MS_MAX]:
+            warnings.warn(f"an event loop was held: {held}")
+
+    def holds(self):
+        """What the nodes have logged of their held event loops: milliseconds, and service and operation."""
+        logs = (path.read_text(errors="replace") for path in sorted(self.data.glob("n*/**/node.log")))
+        pattern = r"the event loop was held for (\d+) ms of processor time by (.*)"
+        return [(int(ms), what) for log in logs for ms, what in re.findall(pattern, log)]
 
     def addresses(self):
         return [node["address"] for node in self.nodes]

@@ -1,0 +1,171 @@
+"""The costliest requests hurt only their callers: no node's event loop is held, no node is taken for down, and
+ZooKeeper's sessions live on."""
+
+import collections
+import concurrent.futures
+import contextlib
+import json
+import re
+import threading
+import time
+import urllib.request
+
+import pytest
+import redis
+
+import ethereum
+import keys
+import queues
+import zookeeper
+from cluster import Cluster, command, wait_until
+
+HOLD_MS_MAX = 100
+FILLED_AT_ONCE = 50_000
+
+
+@pytest.fixture
+def watched(tmp_path):
+    """Three nodes, each with a ZooKeeper client that reads all the time."""
+    with Cluster(tmp_path / "data") as cluster:
+        states, waits, stopping = [], [0.0], threading.Event()
+
+        def read(client):
+            while not stopping.wait(0.02):
+                began = time.monotonic()
+                client.exists("/")
+                waits.append(time.monotonic() - began)
+
+        with contextlib.ExitStack() as stack, concurrent.futures.ThreadPoolExecutor(3) as threads:
+            clients = [stack.enter_context(zookeeper.kazoo(cluster, node)) for node in range(3)]
+            for client in clients:
+                client.add_listener(states.append)
+            readers = [threads.submit(read, client) for client in clients]
+            try:
+                yield cluster
+            finally:
+                stopping.set()
+            for reader in readers:
+                reader.result()
+            assert not states
+        print(f"the neighbour waited {max(waits) * 1000:.0f} ms at most; holds: {cluster.holds()}")
+        assert not [hold for hold in cluster.holds() if hold[0] > HOLD_MS_MAX]
+        assert not [line for node in range(3) for line in cluster.log(node).splitlines() if re.search("node . is down", line)]
+
+
+def run(client, *words):
+    """The reply, or the text of the error. On a busy machine a command may outlast its 10 s: then None."""
+    try:
+        return client.execute_command(*words)
+    except redis.RedisError as error:
+        if not re.search("no majority of the replicas has answered", str(error)):
+            return str(error)
+    wait_until(lambda: run_briefly(client), 300, "the end of the command")
+    return None
+
+
+def run_briefly(client):
+    with contextlib.suppress(redis.RedisError):
+        return client.set("idle", 1)
+    return False
+
+
+def fill(client, count, statement):
+    """Runs a statement of Lua for each number i."""
+    for first in range(1, count + 1, FILLED_AT_ONCE):
+        last = min(count, first + FILLED_AT_ONCE - 1)
+        assert run(client, "EVAL", f"for i={first},{last} do {statement} end", 0) is None
+
+
+def test_ranges_and_unions_of_a_large_sorted_set(watched):
+    client = keys.connect(watched)
+    for first in range(0, 500_000, FILLED_AT_ONCE):
+        run(client, "ZADD", "z", *(word for i in range(first, first + FILLED_AT_ONCE) for word in (i, i)))
+    assert client.zcard("z") == 500_000
+    united = run(client, "ZUNION", 1, "z")
+    assert united is None or len(united) == 500_000
+    assert run(client, "SORT", "z", "LIMIT", 0, 1) in (None, [b"0"])
+    assert run(client, "ZREMRANGEBYSCORE", "z", 0, 449_999) in (None, 450_000)
+    assert client.zrange("z", 0, 0) == [b"450000"] and client.zcard("z") == 50_000
+
+
+def test_a_script_of_many_commands(watched):
+    client = keys.connect(watched)
+    said = run(client, "EVAL", "for i=1,200000 do redis.call('zadd',KEYS[1],i,i) end", 1, "z")
+    assert said is None or "too much at once" in said, said
+    assert client.zcard("z") in (0, 200_000)
+
+
+def test_endless_scripts_of_eight_clients(watched):
+    with concurrent.futures.ThreadPoolExecutor(8) as threads:
+        said = list(threads.map(lambda node: run(keys.connect(watched, node % 3), "EVAL", "while true do end", 0), range(8)))
+    assert all(text is None or "limit of instructions" in text for text in said), said
+    top = json.loads(command("top", "--json", "--data", watched.data).stdout)
+    assert (top["slow_requests"][0]["service"], top["slow_requests"][0]["operation"]) == ("keys", "eval")
+    node = watched.nodes[0]
+    with urllib.request.urlopen(f"http://{node['address']}:{node['http']}/metrics") as page:
+        seconds = dict(re.findall(r'asterism_service_loop_seconds_total{service="(\w+)"} (\S+)', page.read().decode()))
+    assert max(seconds, key=lambda service: float(seconds[service])) == "keys"
+
+
+def test_commands_with_very_many_keys(watched):
+    client = keys.connect(watched)
+    run(client, "MSET", *(word for i in range(200_000) for word in (f"k{i}", i)))
+    assert client.exists("k0", "k199999") == 2
+    found = run(client, "KEYS", "k19999?")
+    assert found is None or len(found) == 10
+    said = run(client, "DEL", *(f"k{i}" for i in range(1_000_000)))
+    assert said is None or "too much at once" in said or "MiB of memory" in said, said
+    run(client, "DEL", *(f"k{i}" for i in range(150_000)))
+    assert client.exists("k0", "k149999", "k150000") == 1
+    assert len(list(client.scan_iter("k*", 10_000))) == 50_000
+
+
+def test_the_largest_strings(watched):
+    client = keys.connect(watched)
+    client.setbit("bits", 2**32 - 1, 1)
+    assert run(client, "BITCOUNT", "bits") in (None, 1)
+    client.mset({"a": "a" * 5000, "b": "ab" * 2500})
+    assert run(client, "LCS", "a", "b", "LEN") in (None, 2500)
+    for name in "xyz":
+        assert run(client, "SET", name, b"v" * (13 << 20)) in (None, True)
+    assert run(client, "BITOP", "XOR", "all", "x", "y", "z") in (None, 13 << 20)
+
+
+def test_keys_that_expire_together(watched):
+    client = keys.connect(watched)
+    fill(client, 100_000, "redis.call('set', i, 1)")
+    fill(client, 100_000, f"redis.call('expireat', i, {int(time.time()) + 10})")
+    wait_until(lambda: client.dbsize() <= 1, 120, "the keys to expire", every=0.2)
+
+
+def test_consumers_that_end_together_with_many_messages(watched):
+    consumers, each = 20, 5000
+    channel = queues.connect(watched).channel()
+    channel.queue_declare("work", durable=True)
+    for _ in range(consumers * each):
+        channel.basic_publish("", "work", b"m")
+    wait_until(lambda: queues.ready(channel, "work") == consumers * each, 120, "the backlog", every=0.2)
+    connections, received = [queues.connect(watched, node % 3, heartbeat=0) for node in range(consumers)], collections.Counter()
+    for connection in connections:
+        consuming = connection.channel()
+        consuming.basic_qos(prefetch_count=each)
+        consuming.basic_consume("work", lambda on, *_: received.update([id(on)]))
+        while received[id(consuming)] < each:
+            connection.process_data_events(0.1)
+    with concurrent.futures.ThreadPoolExecutor(consumers) as threads:
+        list(threads.map(lambda connection: connection.close(), connections))
+    channel = queues.connect(watched).channel()
+    wait_until(lambda: queues.ready(channel, "work") == consumers * each, 120, "the messages to return", every=0.2)
+
+
+def test_mining_transactions_that_use_all_their_gas(watched):
+    def call(method, *parameters):
+        return ethereum.ask(watched, 0, method, *parameters, timeout=60)
+
+    looping = "0x" + "11" * 20
+    call("hardhat_setCode", looping, "0x5b600056")
+    call("evm_setAutomine", False)
+    sender = call("eth_accounts")[0]
+    sent = [call("eth_sendTransaction", {"from": sender, "to": looping, "gas": hex(15_000_000)}) for _ in range(20)]
+    call("hardhat_mine", hex(20))
+    assert call("eth_getTransactionReceipt", sent[-1])["gasUsed"] == hex(15_000_000)
