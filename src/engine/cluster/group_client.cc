@@ -194,7 +194,10 @@ Task<Result<Bytes>> GroupClient::serve_ask(RpcRequest request) {
   const ShardId id{in.varint()};
   if (!host_.is_leader(id)) co_return fail(ErrorCode::not_leader, "group {} is led elsewhere", id);
   CO_TRY_STATUS(co_await host_.read_barrier(id));
+  const group::LogIndex applied = host_.has_group(id) ? host_.raft(id).applied_index() : group::LogIndex();
   co_await host_.between_entries(id);
+  const bool is_behind = !host_.has_group(id) || host_.raft(id).applied_index() < applied;
+  if (is_behind) co_return fail(ErrorCode::not_leader, "the replica of group {} has ended", id);
   const GroupInfo* group = cluster_.groups().find(id);
   if (group == nullptr) co_return fail(ErrorCode::not_found, "there is no group {}", id);
   const auto answer = answers_.find(group->scope.substr(0, group->scope.find('/')));

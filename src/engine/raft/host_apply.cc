@@ -15,7 +15,8 @@ void Host::apply(Group& group, std::vector<Entry> entries) {
   else
     std::ranges::move(entries, std::back_inserter(group.unapplied));
   if (group.applier.size() > 0) return;
-  if (begin_batch(group)) end_batch(group);
+  if (group.seat && group.seat->is_free()) group.seat_entries(*group.seat->free.try_acquire());
+  if ((!group.seat || group.seat_of_entries) && begin_batch(group)) end_batch(group);
   if (!group.unapplied.empty()) group.applier.spawn(keep_applying(group));
 }
 
@@ -27,7 +28,7 @@ Task<void> Host::keep_applying(Group& group) {
     } else {
       co_await long_turn();
       while (is_behind(group)) co_await sleep_for(store_room_poll);
-      co_await between_entries(group.id);
+      if (group.seat && !group.seat_of_entries) group.seat_entries(co_await group.seat->take());
       if (stopped() || !begin_batch(group)) continue;
     }
     end_batch(group);
@@ -36,17 +37,17 @@ Task<void> Host::keep_applying(Group& group) {
     maybe_snapshot(group);
     touch(group);
   }
+  group.seat_of_entries.release();
 }
 
-/// Says whether a batch is applied. Otherwise it has given way, or none has begun because a read has the machine.
+/// Says whether a batch is applied. Otherwise it has given way.
 bool Host::begin_batch(Group& group) {
-  if (group.seat && group.seat->free.available() == 0) return false;
   Group::Batch& batch = group.batch.emplace(clock_.now());
   if (!group.seat) {
     apply_batch(group);
     return true;
   }
-  batch.seat = *group.seat->free.try_acquire();
+  ASSERT(group.seat_of_entries);
   batch.fiber.emplace(executor_, [this, &group] { apply_batch(group); });
   return group.resume_batch();
 }
@@ -111,6 +112,7 @@ void Host::end_batch(Group& group) {
   group.work_s.add(batch.began, std::chrono::duration<double>(batch.entries_work + took).count());
   if (group.machine.stored_map() != nullptr) group.work_since_snapshot += took;
   group.batch.reset();
+  if (group.next_unapplied >= group.seated_entries) group.seat_of_entries.release();
   if (group.next_unapplied == group.unapplied.size()) group.forget_unapplied();
   if (group.migrating != nullptr)
     if (const auto failure = group.migrating->failure()) return stop(*failure);
@@ -134,12 +136,21 @@ void Host::stop_applying() {
   for (const auto& [id, group] : groups_) interrupt(*group);
 }
 
+Task<Semaphore::Permit> Host::Group::Seat::take() {
+  // They are woken, and have not run yet.
+  while (waiting > 0 && is_free()) co_await yield_now();
+  struct Leave {
+    ~Leave() { --count; }
+    size_t& count;
+  } const leave{++waiting};
+  co_return co_await free.acquire();
+}
+
 Task<void> Host::between_entries(ShardId id) {
   // The group may end and begin anew meanwhile.
-  for (const Group* group = find(id); group != nullptr && group->seat && group->seat->free.available() == 0;
-       group = find(id)) {
+  for (const Group* group = find(id); group != nullptr && group->seat && !group->seat->is_free(); group = find(id)) {
     const std::shared_ptr<Group::Seat> seat = group->seat;
-    (void)co_await seat->free.acquire();
+    (void)co_await seat->take();
   }
 }
 
@@ -148,7 +159,7 @@ Task<Status> Host::read(ShardId id, std::move_only_function<void()> reader) {
   if (group == nullptr) co_return fail(ErrorCode::unavailable, "group {} does not run here", id);
   const std::shared_ptr<Group::Seat> seat = group->seat;
   Semaphore::Permit permit;
-  if (seat) permit = co_await seat->free.acquire();
+  if (seat) permit = co_await seat->take();
   const Instant began = clock_.now();
   if (!seat) {
     reader();

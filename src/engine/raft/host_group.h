@@ -62,11 +62,19 @@ struct Host::Group {
 
   /// Lets one batch of entries or one read at a time use a machine that gives way. Readers may outlive the group.
   struct Seat {
+    bool is_free() const { return free.available() > 0; }
+    /// Those who wait already come first.
+    Task<Semaphore::Permit> take();
+
     Semaphore free{1};
+    size_t waiting = 0;
     Fiber* reader = nullptr;
     bool has_ended = false;
   };
   const std::shared_ptr<Seat> seat;  // null if the machine does not give way
+  /// Entries keep the seat until all are applied that waited when they got it. Otherwise reads could leave them behind.
+  Semaphore::Permit seat_of_entries;
+  size_t seated_entries = 0;  // of `unapplied`
 
   /// Entries that are committed to the stored map together.
   struct Batch {
@@ -74,7 +82,6 @@ struct Host::Group {
     const Instant began;
     Duration entries_work{0};
     LogIndex last{};
-    Semaphore::Permit seat{};
     std::optional<Fiber> fiber{};
   };
   std::optional<Batch> batch;
@@ -92,6 +99,11 @@ struct Host::Group {
   void forget_unapplied() {
     unapplied = std::vector<Entry>();
     next_unapplied = 0;
+    seat_of_entries.release();
+  }
+  void seat_entries(Semaphore::Permit permit) {
+    seat_of_entries = std::move(permit);
+    seated_entries = unapplied.size();
   }
 
   // A snapshot is a blob that holds the state, or the name of a stored map (host_migration.cc).

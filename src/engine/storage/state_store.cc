@@ -36,15 +36,9 @@ bool StateStore::begin_parts() {
   SuspendableWork* const work = thread_work.suspendable;
   if (work == nullptr) return false;
   const Instant until = tasks_.executor().now() + parts_patience;
-  const auto wait = [&] { return tasks_.executor().now() < until && work->wait(); };
-  while (has_parts_)
-    if (!wait()) return false;
+  while (has_parts_ || writers_ > 0)
+    if (tasks_.executor().now() >= until || !work->wait()) return false;
   has_parts_ = true;
-  while (writers_ > 0) {
-    if (wait()) continue;
-    end_parts();
-    return false;
-  }
   return true;
 }
 

@@ -24,12 +24,17 @@ ServiceGroup::ServiceGroup(Member& member, Options options, MakeMachine make, An
     machine_.reset();
   };
   member.keeper.add_machines(kind_, {open, close});
-  member.group_client().answer(
-      kind_, [this, answer = std::move(answer)](ShardId, Bytes question) -> Task<Result<Bytes>> {
-        if (!machine_) co_return fail(ErrorCode::unavailable, "this node has no replica of {}", options_.scope);
-        CO_TRY_STATUS(machine_->check_whole());
-        co_return co_await answer(std::move(question));
-      });
+  member.group_client().answer(kind_,
+                               [this, answer = std::move(answer), account = thread_work.account](
+                                   ShardId, Bytes question) -> Task<Result<Bytes>> {
+                                 // Another node's question arrives on no service's account, in a task of its own.
+                                 if (thread_work.account == 0) member_.ports.executor.meter().charge(account);
+                                 if (!machine_)
+                                   co_return fail(ErrorCode::unavailable, "this node has no replica of {}",
+                                                  options_.scope);
+                                 CO_TRY_STATUS(machine_->check_whole());
+                                 co_return co_await answer(std::move(question));
+                               });
 }
 
 Task<void> ServiceGroup::make_folder() {

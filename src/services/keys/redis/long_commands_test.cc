@@ -41,6 +41,16 @@ TEST(LongCommands, AReadWaitsForTheWholeCommand) {
   EXPECT_EQ(stale.pipeline({"dbsize", "get k1", "get k20000"}), "20000, 1, 1");
 }
 
+TEST(LongCommands, APipelineOfLongReadsLetsWritesIn) {
+  Nodes nodes;
+  const uint32_t primary = nodes.primary();
+  nodes.open_stale(primary).send(std::vector<std::string>(100, "eval_ro \"for i=1,2000000 do end\" 0"));
+  nodes.simulation.run_for(100ms);
+  const Instant asked = nodes.simulation.now();
+  EXPECT_EQ(nodes.open(primary)("set a 1"), "OK");
+  EXPECT_LT(nodes.simulation.now() - asked, 300ms);
+}
+
 TEST(LongCommands, AFlushNeverHoldsHalfOfOne) {
   Nodes nodes;
   const uint32_t follower = nodes.follower();

@@ -339,7 +339,10 @@ Task<Result<Bytes>> ReplicatedChain::wait_for_news(std::shared_ptr<Replica> repl
     const ChainSettings& settings = replica->chain().reader().settings();
     return News{settings.blocks_mined, settings.transactions_taken, settings.position.head};
   };
-  while (now() == known && context_.executor.now() < patience) (void)co_await with_deadline(patience, woken(news_));
+  while (now() == known && context_.executor.now() < patience) {
+    (void)co_await with_deadline(patience, woken(news_));
+    co_await context_.member.local_groups.between_entries(group_.id());
+  }
   co_return encode_record(now());
 }
 

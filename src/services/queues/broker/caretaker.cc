@@ -101,8 +101,8 @@ Task<void> Caretaker::reclaim_disk() {
 Task<Status> Caretaker::reclaim() {
   if (groups_.lacks_disk()) return member_.state().reclaim();
   std::vector<KeyValueStore::Range> ranges;
-  for (const uint32_t group : groups_.known())
-    if (groups_.replica(group) != nullptr) ranges.push_back(group::StoredMap::range_of(groups_.id(group)));
+  // Also of replicas that have moved away.
+  for (const uint32_t group : groups_.known()) ranges.push_back(group::StoredMap::range_of(groups_.id(group)));
   return member_.state().reclaim(std::move(ranges));
 }
 
