@@ -48,6 +48,8 @@ namespace {
 constexpr Duration outside_request_limit = 10s;
 constexpr int64_t random_bytes_max = 64 << 10;
 constexpr size_t method_bytes_max = 32;
+/// No mutation of a table holds a longer text.
+constexpr size_t column_json_bytes_max = 16 << 20;
 
 Term count_term(uint64_t count) { return Term::integer(static_cast<int64_t>(count)); }
 Term bytes_or_nil(std::optional<Bytes> bytes) { return bytes ? Term::binary(std::move(*bytes)) : Term::nil(); }
@@ -79,7 +81,7 @@ Task<Result<Term>> query_tables(TableAccess& tables, const std::string& user, co
     CO_TRY(TableAccess::Datum datum, datum_of(value));
     const bool is_container =
         datum.kind == TableAccess::Datum::Kind::list || datum.kind == TableAccess::Datum::Kind::map;
-    if (is_container) datum.text = term_to_exact_json(value).value_or("");
+    if (is_container) datum.text = term_to_exact_json(value, FloatNotation::plain, column_json_bytes_max).value_or("");
     statement.data.push_back(std::move(datum));
   }
   CO_TRY(auto result, co_await tables.execute(user, std::move(statement)));

@@ -67,18 +67,22 @@ Result<std::vector<command::Write::Change>> encoded_changes(const Term& table) {
     return fail(ErrorCode::invalid_argument, "state.write takes a table of values by their keys");
   std::vector<command::Write::Change> changes;
   size_t bytes = 0;
+  const auto too_large = [] { return fail(ErrorCode::too_large, "one change of the state has at most 512 KiB"); };
   for (size_t i = 0; i < table.items().size(); i += 2) {
     const Term& key = table[i];
     const Term& value = table[i + 1];
     if (!key.is(Term::Kind::binary) || key.text().size() > state_key_bytes_max)
       return fail(ErrorCode::invalid_argument, "a key of the state is a string of at most 1 KiB");
     command::Write::Change change{.key = Bytes(key.text())};
-    if (!value.is_atom("nil")) change.value = encode_term(value);
+    if (!value.is_atom("nil")) {
+      change.value = encode_term_within(value, state_write_bytes_max);
+      if (!change.value) return too_large();
+    }
     bytes += change.key.size();
     bytes += change.value ? change.value->size() : deletion_bytes;
+    if (bytes > state_write_bytes_max) return too_large();
     changes.push_back(std::move(change));
   }
-  if (bytes > state_write_bytes_max) return fail(ErrorCode::too_large, "one change of the state has at most 512 KiB");
   return changes;
 }
 

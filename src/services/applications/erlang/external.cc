@@ -33,8 +33,10 @@ void write_integer(int64_t value, ByteWriter& out) {
   for (; rest != 0; rest >>= 8) out.u8(rest);
 }
 
-void write_term(const Term& term, ByteWriter& out) {
+/// Leaves the term incomplete once `bytes` exceeds `bytes_max`.
+void write_term(const Term& term, Bytes& bytes, size_t bytes_max) {
   using enum Term::Kind;
+  ByteWriter out(bytes);
   const size_t size = term.items().size();
   const auto head = [&](ExternalTag tag, size_t count) {
     out.u8(tag);
@@ -79,7 +81,10 @@ void write_term(const Term& term, ByteWriter& out) {
       if (size > 0) head(list_ext, size);
       break;
   }
-  for (const Term& item : term.items()) write_term(item, out);
+  for (const Term& item : term.items()) {
+    if (bytes.size() > bytes_max) return;
+    write_term(item, bytes, bytes_max);
+  }
   if (term.is(list)) out.u8(nil_ext);
 }
 
@@ -246,14 +251,21 @@ class TermDecoder {
 }  // namespace
 
 void encode_term(const Term& term, Bytes& out) {
-  ByteWriter writer(out);
-  writer.u8(version_magic);
-  write_term(term, writer);
+  ByteWriter(out).u8(version_magic);
+  write_term(term, out, SIZE_MAX);
 }
 
 Bytes encode_term(const Term& term) {
   Bytes out;
   encode_term(term, out);
+  return out;
+}
+
+std::optional<Bytes> encode_term_within(const Term& term, size_t bytes_max) {
+  Bytes out;
+  ByteWriter(out).u8(version_magic);
+  write_term(term, out, bytes_max);
+  if (out.size() > bytes_max) return std::nullopt;
   return out;
 }
 

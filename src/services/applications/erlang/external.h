@@ -15,6 +15,8 @@ inline constexpr TermLimits message_limits{1000, 60 << 20}, envelope_limits{1100
 /// Appends the version byte and the term.
 void encode_term(const Term& term, Bytes& out);
 Bytes encode_term(const Term& term);
+/// Nothing as soon as the encoding exceeds `bytes_max`.
+std::optional<Bytes> encode_term_within(const Term& term, size_t bytes_max);
 /// Takes one term with its version byte. Errors: corrupt, too_large.
 Result<Term> decode_term(ByteReader& in, TermLimits limits = envelope_limits);
 /// As above, and nothing may follow the term.

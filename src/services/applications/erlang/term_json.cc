@@ -23,8 +23,12 @@ std::string float_text(double value) {
 class JsonWriter {
  public:
   FloatNotation notation = FloatNotation::plain;
+  size_t bytes_max = SIZE_MAX;
   std::string json;
   std::string loss;  // the first thing that JSON cannot hold; empty if there was none
+
+  /// Writing then stops, and `json` is incomplete.
+  bool is_too_large() const { return json.size() > bytes_max; }
 
   void write(const Term& term) {
     using enum Term::Kind;
@@ -68,15 +72,16 @@ class JsonWriter {
   }
 
   void write_string(std::string_view text) {
-    constexpr std::string_view special = "\"\\\b\f\n\r\t", letters = "\"\\bfnrt";
+    constexpr std::string_view special = "\"\\\b\f\n\r\t", letters = "\"\\bfnrt", digits = "0123456789abcdef";
     json += '"';
     for (const char c : text) {
+      if (is_too_large()) return;
       if (static_cast<uint8_t>(c) >= ' ' && c != '"' && c != '\\')
         json += c;
       else if (const size_t place = special.find(c); place != special.npos)
         json += {'\\', letters[place]};
       else
-        json += fmt::format("\\u{:04x}", static_cast<int>(c));
+        json += {'\\', 'u', '0', '0', digits[c >> 4], digits[c & 0xf]};
     }
     json += '"';
   }
@@ -84,7 +89,7 @@ class JsonWriter {
   void write_array(const Term& term) {
     if (term.is(Term::Kind::improper_list)) lose("an improper list");
     json += '[';
-    for (size_t i = 0; i < term.items().size(); ++i) {
+    for (size_t i = 0; i < term.items().size() && !is_too_large(); ++i) {
       if (i > 0) json += ',';
       write(term[i]);
     }
@@ -97,7 +102,7 @@ class JsonWriter {
     const bool may_collide = size > 0 && map[0].kind() != map[size - 2].kind();
     std::set<std::string> written;
     json += '{';
-    for (size_t i = 0; i < size; i += 2) {
+    for (size_t i = 0; i < size && !is_too_large(); i += 2) {
       const std::string key = text_of(map[i]);
       if (may_collide && !written.insert(key).second) lose(fmt::format("two keys that are both \"{:.64}\"", key));
       if (i > 0) json += ',';
@@ -120,7 +125,16 @@ Result<Term> json_number(std::string_view text) {
   return fail(ErrorCode::invalid_argument, "the number {:.64} of the JSON is too large or too small", text);
 }
 
-Result<Term> json_term(const boost::json::value& value) {
+Result<Term> json_term(const boost::json::value& value, size_t& weight);
+
+/// Adds the weight of a term without its items, which were added before.
+Result<Term> weighed(Term term, size_t& weight) {
+  weight += term.items().empty() ? term.weight() : Term::own_weight + Term::content_weight;
+  if (weight <= message_limits.weight) return term;
+  return fail(ErrorCode::too_large, "the JSON takes more than {} MiB in memory", message_limits.weight >> 20);
+}
+
+Result<Term> unweighed_json_term(const boost::json::value& value, size_t& weight) {
   if (value.is_bool()) return Term::boolean(value.get_bool());
   if (value.is_int64()) return Term::integer(value.get_int64());
   if (value.is_uint64()) return big_integer_from(fmt::to_string(value.get_uint64()));
@@ -132,26 +146,35 @@ Result<Term> json_term(const boost::json::value& value) {
     std::vector<Term> items;
     items.reserve(value.get_array().size());
     for (const boost::json::value& element : value.get_array()) {
-      TRY(items.emplace_back(), json_term(element));
+      TRY(items.emplace_back(), json_term(element, weight));
     }
     return Term::list(std::move(items));
   }
   if (!value.is_object()) return Term::nil();
   std::vector<std::pair<Term, Term>> entries;
   for (const auto& member : value.get_object()) {
-    TRY(Term term, json_term(member.value()));
-    entries.emplace_back(Term::binary(Bytes(member.key())), std::move(term));
+    TRY(Term key, weighed(Term::binary(Bytes(member.key())), weight));
+    TRY(Term term, json_term(member.value(), weight));
+    entries.emplace_back(std::move(key), std::move(term));
   }
   return Term::map(std::move(entries));
 }
 
+/// `weight` is that of all terms that were created so far.
+Result<Term> json_term(const boost::json::value& value, size_t& weight) {
+  TRY(Term term, unweighed_json_term(value, weight));
+  return weighed(std::move(term), weight);
+}
+
 }  // namespace
 
-Result<std::string> term_to_exact_json(const Term& term, FloatNotation notation) {
+Result<std::string> term_to_exact_json(const Term& term, FloatNotation notation, size_t bytes_max) {
   JsonWriter writer;
   writer.notation = notation;
+  writer.bytes_max = bytes_max;
   writer.write(term);
   if (!writer.loss.empty()) return fail(ErrorCode::invalid_argument, "JSON cannot hold {}", writer.loss);
+  if (writer.is_too_large()) return fail(ErrorCode::too_large, "the JSON has more than {} bytes", bytes_max);
   return std::move(writer.json);
 }
 
@@ -165,10 +188,8 @@ Result<Term> term_from_json(std::string_view text) {
   JsonParser parser;
   const boost::json::value* value = parser.parse(text);
   if (value == nullptr) return fail(ErrorCode::invalid_argument, "malformed JSON: {}", parser.error());
-  TRY(Term term, json_term(*value));
-  if (term.weight() > message_limits.weight)
-    return fail(ErrorCode::too_large, "the JSON takes more than {} MiB in memory", message_limits.weight >> 20);
-  return term;
+  size_t weight = 0;
+  return json_term(*value, weight);
 }
 
 }  // namespace asterism::applications

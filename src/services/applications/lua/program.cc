@@ -323,7 +323,10 @@ Result<Program::Reply> Program::show(const Term& arguments) {
 }
 
 Result<Program::Reply> Program::to_json(const Term& arguments) {
-  TRY(std::string json, term_to_exact_json(arguments[0]));
+  auto written = term_to_exact_json(arguments[0], FloatNotation::plain, string_bytes_max);
+  if (!written && written.error().code == ErrorCode::too_large)
+    return fail(ErrorCode::too_large, "a string has more than 2 MiB");
+  TRY(std::string json, std::move(written));
   return values({Term::binary(std::move(json))});
 }
 

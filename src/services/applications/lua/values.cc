@@ -1,6 +1,7 @@
 #include "services/applications/lua/values.h"
 
 #include <cmath>
+#include <map>
 
 #include "services/applications/erlang/external.h"
 #include "services/applications/lua/sandbox.h"
@@ -15,6 +16,8 @@ struct RegistryKeys {
 };
 constexpr RegistryKeys registry_keys;
 constexpr int slots_of_a_level = 6;
+/// A string of this size is copied once, however often a value refers to it.
+constexpr size_t shared_string_bytes_min = 4 << 10;
 
 /// Uses only calls of Lua that allocate nothing, and so cannot raise.
 class TermTaker {
@@ -38,7 +41,7 @@ class TermTaker {
       case LUA_TBOOLEAN:
         return Term::boolean(lua_toboolean(state_, index) != 0);
       case LUA_TSTRING:
-        return Term::binary(Bytes(bytes_at(state_, index)));
+        return take_string(bytes_at(state_, index));
       case LUA_TUSERDATA:
         return decode_term(bytes_at(state_, index));
       case LUA_TNUMBER:
@@ -48,6 +51,13 @@ class TermTaker {
       default:
         return fail(ErrorCode::invalid_argument, "a {} cannot be sent or saved", lua_typename(state_, type));
     }
+  }
+
+  Term take_string(BytesView text) {
+    if (text.size() < shared_string_bytes_min) return Term::binary(Bytes(text));
+    const auto [shared, is_new] = shared_strings_.try_emplace(text.data());
+    if (is_new) shared->second = Term::binary(Bytes(text));
+    return shared->second;
   }
 
   bool is_sequence(int index) {
@@ -94,6 +104,7 @@ class TermTaker {
   lua_State* state_;
   const std::function<bool()>& may_go_on_;
   size_t weight_ = 0;
+  std::map<const void*, Term> shared_strings_;  // by their address in Lua
 };
 
 void push_string(lua_State* state, BytesView text) {

@@ -76,6 +76,48 @@ TEST(Values, AHundredThousandRandomOnesComeBackUnchanged) {
   }
 }
 
+TEST(Values, JsonEncodeStopsAtTheLimitOfAString) {
+  // The last string is no UTF-8, which only an encoder that goes on finds.
+  expect_passes(R"(
+    local long, list = ("\1"):rep(2000000), {}
+    for i = 1, 29 do list[i] = long end
+    list[30] = "\255"
+    local ok, problem = pcall(json.encode, list)
+    assert(not ok and problem:find("a string has more than 2 MiB"), problem)
+    assert(json.encode("\1\31") == [["\u0001\u001f"]])
+  )");
+  expect_passes(R"(
+    local longest = ("x"):rep((2 << 20) - 2)
+    assert(#json.encode(longest) == 2 << 20 and not pcall(json.encode, {longest}))
+  )");
+}
+
+TEST(Values, JsonIsNotConvertedBeyondTheLimitOfAMessage) {
+  constexpr size_t item_weight = 2 * Term::own_weight + Term::content_weight;
+  const size_t fitting = (message_limits.weight - Term::own_weight - Term::content_weight) / item_weight;
+  std::string items = "[[0]";
+  for (size_t i = 1; i < fitting; ++i) items += ",[0]";
+  EXPECT_GT(term_from_json(items + "]").value().weight() + item_weight, message_limits.weight);
+  // The last number is invalid, which only a conversion that goes on finds.
+  EXPECT_EQ(term_from_json(items + ",[0],[0],1e999]").error().code, ErrorCode::too_large);
+}
+
+TEST(Values, ALongStringIsCopiedOnce) {
+  const Term taken = through_lua(Term::binary(Bytes(100'000, 'x')), "{value, value}");
+  EXPECT_EQ(taken[0].text().size(), 100'000u);
+  EXPECT_TRUE(taken[0].text().data() == taken[1].text().data());
+}
+
+TEST(Values, EncodingStopsAtItsLimit) {
+  Term terabyte = Term::binary(Bytes(1000, 'x'));
+  for (int i = 0; i < 30; ++i) terabyte = Term::list({terabyte, terabyte});
+  EXPECT_FALSE(encode_term_within(terabyte, 64 << 10));
+  const Term small = Term::list({Term::integer(1), Term::binary("x")});
+  const Bytes encoded = encode_term(small);
+  EXPECT_EQ(encode_term_within(small, encoded.size()), encoded);
+  EXPECT_FALSE(encode_term_within(small, encoded.size() - 1));
+}
+
 TEST(Values, NumbersOfJsonKeepTheirText) {
   for (const char* text : {"94.52706955539223", "19.99", "3.0", "-0.0", "1e+300", "5e-324", "9223372036854775807",
                            "9223372036854775808", "-9223372036854775809", "100000000000000000000000000000001"})

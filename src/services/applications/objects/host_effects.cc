@@ -116,12 +116,14 @@ Task<Result<Term>> ObjectHost::use_timer(Slot& slot, Term request) {
   }
   proto::Timer timer;
   timer.set_name(Bytes(name));
-  if (operation == "timer.set") {
-    timer.set_time_us(now_us + 1000 * static_cast<uint64_t>(request[2].number()));
-    timer.set_encoded(encode_term(request[3]));
-  }
-  if (name.size() > timer_name_bytes_max || timer.encoded().size() > timer_value_bytes_max)
+  const bool sets = operation == "timer.set";
+  auto encoded = sets ? encode_term_within(request[3], timer_value_bytes_max) : Bytes();
+  if (name.size() > timer_name_bytes_max || !encoded)
     co_return fail(ErrorCode::too_large, "a timer's name has at most 1 KiB, and its value 64 KiB");
+  if (sets) {
+    timer.set_time_us(now_us + 1000 * static_cast<uint64_t>(request[2].number()));
+    timer.set_encoded(std::move(*encoded));
+  }
   CO_TRY_STATUS(co_await write_timer(slot, std::move(timer)));
   if (slot.due_timer && slot.due_timer->name() == name) slot.due_timer.reset();
   co_return Term();
