@@ -306,23 +306,30 @@ Status Table::fill(uint64_t application, proto::Object& object) const {
   return read;
 }
 
-Result<std::vector<Table::DueTimer>> Table::due(uint64_t application, WallTime now, size_t most) {
+Result<std::vector<Table::DueTimer>> Table::due(uint64_t application, WallTime now, size_t most,
+                                                const std::optional<DueTimer>& after) {
   std::vector<DueTimer> timers;
   const auto found = applications_.find(application);
   if (found == applications_.end()) return timers;
   // The scan does not pass the tombstones of earlier timers again.
   Bytes from;
   ByteWriter(from).u64_be(static_cast<uint64_t>(found->second.no_timer_before.us));
+  if (after && after->time >= found->second.no_timer_before) {
+    from.clear();
+    ByteWriter(from).u64_be(static_cast<uint64_t>(after->time.us));
+    ByteWriter(from).sized(after->object);
+    from += after->name + '\0';
+  }
   WallTime first = no_timer;
   TRY_STATUS(scan_below(map_, prefix_of(application, time_kind), from, [&](BytesView key, BytesView) {
     ByteReader in(key);
     const WallTime time{static_cast<int64_t>(in.u64_be())};
     first = std::min(first, time);
     if (time > now || timers.size() == most) return false;
-    timers.push_back({.object = Bytes(in.sized()), .name = Bytes(in.rest())});
+    timers.push_back({.time = time, .object = Bytes(in.sized()), .name = Bytes(in.rest())});
     return true;
   }));
-  found->second.no_timer_before = first;
+  if (!after) found->second.no_timer_before = first;
   return timers;
 }
 

@@ -23,8 +23,8 @@ class Table {
     WallTime no_timer_before{};  // not replicated; due() raises it
   };
   struct DueTimer {
+    WallTime time;
     Bytes object, name;
-    auto operator<=>(const DueTimer&) const = default;
   };
 
   /// The map must outlive it. `on_earlier_timer` is called when an application's no_timer_before falls.
@@ -46,8 +46,9 @@ class Table {
 
   /// Errors: wrong_epoch, unsupported.
   Result<proto::Answer> answer(const proto::Question& question) const;
-  /// The first `most` timers whose time has come.
-  Result<std::vector<DueTimer>> due(uint64_t application, WallTime now, size_t most);
+  /// The first `most` timers whose time has come; with `after`, the first ones behind that timer.
+  Result<std::vector<DueTimer>> due(uint64_t application, WallTime now, size_t most,
+                                    const std::optional<DueTimer>& after = {});
 
  private:
   using Changes = std::vector<OrderedMap::Change>;

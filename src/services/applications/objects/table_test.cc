@@ -45,7 +45,7 @@ class ObjectTable : public testing::Test {
   std::string due(int64_t now_us, size_t most = 100) {
     std::string names;
     const auto timers = table_.due(application, {now_us}, most);
-    for (const auto& [object, name] : timers.value()) names += fmt::format("{}.{} ", object, name);
+    for (const auto& [time, object, name] : timers.value()) names += fmt::format("{}.{} ", object, name);
     return names;
   }
 

@@ -16,6 +16,15 @@ namespace tenure_test {
 /// While `work` runs, its node's journal gets a line every 20 ms.
 constexpr std::string_view source = R"(return {
   node = function() return app.node end,
+  set_timers = function(self, count, due_ms, busy_ms)
+    for i = 1, count do timer.set(tostring(i), due_ms, busy_ms) end
+  end,
+  timer = function(self, name, busy_ms)
+    self.runs = (self.runs or 0) + 1
+    if name ~= tostring(self.runs) then self.is_out_of_order = true end
+    if busy_ms > 0 then process.sleep(busy_ms) end
+  end,
+  fired = function(self) return self.is_out_of_order and -1 or self.runs or 0 end,
   work = function(self, steps)
     for _ = 1, steps do print("runs") process.sleep(20) end
     state.put("done", (state.get("done") or 0) + 1)
@@ -90,6 +99,32 @@ class ObjectTenure : public testing::Test {
     const Term arguments = Term::list({Term::binary("key"), Term::integer(steps)});
     return begin(node, at(node).node->servers().call("app", function, arguments, Instant::never()));
   }
+  /// Keys of objects that share one group.
+  std::vector<Bytes> neighbours(size_t count) {
+    std::vector<Bytes> keys;
+    for (int i = 0; keys.size() < count; ++i)
+      if (Bytes key = std::to_string(i); at(0).store->group_of(key) == at(0).store->group_of("key"))
+        keys.push_back(std::move(key));
+    return keys;
+  }
+  Outcome<Term> set_timers(const Bytes& key, int64_t count, Duration due_in, Duration busy) {
+    const Term arguments =
+        Term::list({Term::binary(key), Term::integer(count), Term::integer(due_in / 1ms), Term::integer(busy / 1ms)});
+    return begin(holder_, at(holder_).node->servers().call("app", "set_timers", arguments, Instant::never()));
+  }
+  /// The timers that the object has begun; -1 if one came out of order.
+  int64_t fired(const Bytes& key) {
+    const Term arguments = Term::list({Term::binary(key)});
+    const auto count =
+        await(begin(holder_, at(holder_).node->servers().call("app", "fired", arguments, Instant::never())));
+    return count ? count->number() : -2;
+  }
+  /// Whether a new timer of the object fires within that time.
+  bool fires_within(const Bytes& key, Duration limit) {
+    EXPECT_TRUE(await(set_timers(key, 1, 0s, 0s)));
+    simulation_.run_for(limit);
+    return fired(key) == 1;
+  }
   /// When the object has run on the node, in microseconds.
   std::vector<int64_t> times_at(size_t node) {
     const Bytes told = at(node).node->serve(method::inspect, {.from = {}, .payload = "app", .deadline = {}}).value();
@@ -139,6 +174,33 @@ TEST_F(ObjectTenure, AHandOverFailsNoCallAndWaitsForNoLease) {
   const std::vector<int64_t> later = times_at(other_).empty() ? times_at((holder_ + 2) % 3) : times_at(other_);
   ASSERT_EQ(later.size(), 25u);
   EXPECT_LT((later.front() - times_at(holder_).back()) * 1us, lease_time / 2);
+}
+
+TEST_F(ObjectTenure, AnObjectWithManyDueTimersDelaysNoOther) {
+  start();
+  const std::vector<Bytes> keys = neighbours(2);
+  ASSERT_TRUE(await(set_timers(keys[0], 1200, 0s, 500ms)));
+  EXPECT_TRUE(fires_within(keys[1], 200ms));
+}
+
+TEST_F(ObjectTenure, MoreBusyObjectsThanPlacesTakeTurns) {
+  start();
+  std::vector<Bytes> keys = neighbours(TimerRunner::places_max + 11);
+  const Bytes other = keys.back();
+  keys.pop_back();
+  std::vector<Outcome<Term>> calls;
+  for (const Bytes& key : keys) calls.push_back(set_timers(key, 10, 0s, 1s));
+  for (const auto& each : calls) ASSERT_TRUE(await(each));
+  EXPECT_TRUE(fires_within(other, 3s));
+  simulation_.run_for(15s);
+  for (const Bytes& key : keys) EXPECT_EQ(fired(key), 10) << key;
+}
+
+TEST_F(ObjectTenure, TheTimersOfAnObjectFireOnceAndInOrder) {
+  start();
+  ASSERT_TRUE(await(set_timers("key", 1200, 0s, 0s)));
+  simulation_.run_for(20s);
+  EXPECT_EQ(fired("key"), 1200);
 }
 
 TEST_F(ObjectTenure, IdleObjectsAreUnloaded) {
