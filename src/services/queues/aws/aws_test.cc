@@ -1,6 +1,7 @@
 #include <gtest/gtest.h>
 
 #include <boost/json.hpp>
+#include <ctime>
 
 #include "services/queues/aws/envelope.h"
 #include "services/queues/aws/filter_policy.h"
@@ -95,7 +96,7 @@ bool passes(BytesView policy) {
   const json::value subject = json::parse(
       R"({"s": "Shop.png", "n": 5, "ip": "10.0.1.9", "list": ["a", "b"], "no": null, "o": [{"x.y": true}]})");
   EXPECT_TRUE(check_filter_policy(object_of(policy), true)) << policy;
-  return matches_filter_policy(with_dots_nested(object_of(policy)).as_object(), with_dots_nested(subject).as_object());
+  return FilterSubject(with_dots_nested(subject).as_object()).matches(with_dots_nested(object_of(policy)).as_object());
 }
 
 TEST(AwsFilterPolicy, HasTheOperatorsOfSns) {
@@ -113,6 +114,52 @@ TEST(AwsFilterPolicy, HasTheOperatorsOfSns) {
         R"({"ip": [{"cidr": "10.0.0.0/24"}]})", R"({"o": [{"exists": true}]})", R"({"none": [null]})",
         R"({"$or": [{"n": [1]}, {"list": ["c"]}]})"})
     EXPECT_FALSE(passes(policy)) << policy;
+}
+
+/// A JSON list of so many items, in each of which "#" is replaced by its index.
+Bytes list_of(int count, const Bytes& item) {
+  Bytes list;
+  for (int i = 0; i < count; ++i) {
+    Bytes next = item;
+    if (const size_t mark = next.find('#'); mark != Bytes::npos) next.replace(mark, 1, std::to_string(i));
+    list += (i == 0 ? "[" : ",") + next;
+  }
+  return list + "]";
+}
+
+TEST(AwsFilterPolicy, DoesNotCompareEachConditionWithEachItem) {
+  const Bytes numbers = list_of(80'000, "7"), strings = list_of(30'000, R"("#")");
+  const std::pair<Bytes, Bytes> policies_and_lists[] = {
+      {R"({"a":)" + list_of(150, R"({"cidr": "10.0.#.0/24"})") + "}", numbers},
+      {R"({"$or":)" + list_of(150, R"({"a": [{"cidr": "10.0.#.0/24"}]})") + "}", strings},
+      {R"({"a":)" + list_of(150, R"({"numeric": [">", 8, "<", 9#]})") + "}", numbers},
+      {R"({"a":)" + list_of(150, R"({"equals-ignore-case": "x#"})") + "}", strings},
+      {R"({"a": [{"anything-but":)" + list_of(3000, "#") + "}]}", list_of(50'000, "2999")}};
+  for (const auto& [policy, list] : policies_and_lists) {
+    ASSERT_TRUE(check_filter_policy(object_of(policy), true));
+    const json::object body = object_of(R"({"a":)" + list + "}");
+    const FilterSubject subject(body);
+    // One pass over the items for each condition takes seconds for so many subscriptions.
+    const std::clock_t began = std::clock();
+    for (int i = 0; i < 20; ++i) EXPECT_FALSE(subject.matches(object_of(policy)));
+    EXPECT_LT(std::clock() - began, CLOCKS_PER_SEC) << policy.substr(0, 60);
+  }
+}
+
+TEST(AwsFilterPolicy, FindsOneItemOfAList) {
+  const FilterSubject subject(object_of(
+      R"({"a": [9, "b.png", [1, "Ab"], "10.1.2.3", "2001:db8::1", 5, false], "s": ["ab", "ac"], "e": [[], 1]})"));
+  for (const char* policy :
+       {R"({"a": [{"numeric": [">", 1, "<", 9]}]})", R"({"a": [{"suffix": "png"}]})", R"({"a": [false]})",
+        R"({"a": [{"equals-ignore-case": "aB"}]})", R"({"a": [{"cidr": "2001:db8::/32"}]})",
+        R"({"a": [{"cidr": "0.0.0.0/0"}]})", R"({"s": [{"anything-but": {"suffix": "b"}}]})",
+        R"({"s": [{"anything-but": ["ab", ["ac"]]}]})", R"({"e": [{"exists": false}], "s": {}})"})
+    EXPECT_TRUE(subject.matches(object_of(policy))) << policy;
+  for (const char* policy :
+       {R"({"a": [{"numeric": [">", 5, "<", 9]}]})", R"({"a": [true, null, "A"]})", R"({"a": [{"cidr": "a00::/8"}]})",
+        R"({"s": [{"anything-but": {"prefix": "a"}}]})", R"({"s": [{"anything-but": ["ac", "ab"]}]})",
+        R"({"s": [{"wildcard": "ab*b"}]})", R"({"s": [{"exists": false}]})"})
+    EXPECT_FALSE(subject.matches(object_of(policy))) << policy;
 }
 
 TEST(AwsFilterPolicy, ReadsHalfASurrogatePairAndTellsItsLimits) {

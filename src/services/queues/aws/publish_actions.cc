@@ -105,21 +105,24 @@ class FilterSubjects {
     if (!policy.is_object()) return false;
     if (sns_attribute(subscription.decoded_arguments, "FilterPolicyScope") != "MessageBody") {
       if (!attributes_) {
-        TRY(attributes_, attribute_values(notification_.envelope.attributes()));
+        TRY(const json::object values, attribute_values(notification_.envelope.attributes()));
+        attributes_.emplace(values);
       }
-      return matches_filter_policy(policy.get_object(), *attributes_);
+      return attributes_->matches(policy.get_object());
     }
-    if (!body_) {
+    if (!has_parsed_body_) {
       TRY(const json::value parsed, parse_filter_subject(notification_.text));
-      body_ = with_dots_nested(parsed);
+      if (parsed.is_object()) body_.emplace(with_dots_nested(parsed).get_object());
+      has_parsed_body_ = true;
     }
-    return body_->is_object() && matches_filter_policy(with_dots_nested(policy).get_object(), body_->get_object());
+    return body_ && body_->matches(with_dots_nested(policy).get_object());
   }
 
  private:
   const Notification& notification_;
-  std::optional<json::object> attributes_;
-  std::optional<json::value> body_;
+  std::optional<FilterSubject> attributes_;
+  std::optional<FilterSubject> body_;  // none if the body is no JSON object
+  bool has_parsed_body_ = false;
 };
 
 /// A queue, and the notifications that it gets.

@@ -26,6 +26,6 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (attributes.set(Parameters(request.parameters).pairs("Attributes"), true, {})) (void)attributes.redrive();
   (void)check_filter_policy(request.parameters, true);
   const json::value nested = with_dots_nested(request.parameters);
-  (void)matches_filter_policy(request.parameters, nested.get_object());
+  (void)FilterSubject(nested.get_object()).matches(request.parameters);
   return 0;
 }
