@@ -2,6 +2,8 @@
 
 #include <boost/json.hpp>
 
+#include "front/access/over_limit.h"
+#include "front/service/json_router.h"
 #include "front/service/request_parts.h"
 #include "node/backups.h"
 #include "node/member_requests.h"
@@ -21,6 +23,7 @@ HttpFace::HttpFace(Node& node, NodePorts ports, NodeEnvironment* environment, Lo
       ports_(ports),
       log_(std::move(log)),
       guard_(node.http_guard()),
+      limits_(node.access()),
       console_(node, ports.executor, environment),
       stories_(ports.programs, environment) {
   if (environment == nullptr) return;
@@ -64,7 +67,12 @@ void HttpFace::listen_outside() {
 
 HttpHandler HttpFace::guarded(HttpHandler handler, bool superuser) {
   return [this, superuser, handler = std::move(handler)](HttpRequest request) -> Task<HttpResponse> {
-    if (auto refused = co_await guard_.refusal(request, superuser)) co_return std::move(*refused);
+    auto user = co_await guard_.sender(request);
+    if (!user) co_return std::move(user).error();
+    if (*user && !limits_.take((*user)->role(), ports_.executor.now()))
+      co_return json_error(429, over_limit_message((*user)->role()));
+    if (superuser)
+      if (auto refused = co_await guard_.refusal(request, true)) co_return std::move(*refused);
     co_return co_await handler(std::move(request));
   };
 }

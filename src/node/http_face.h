@@ -1,6 +1,7 @@
 // A node's HTTP server: status, metrics, administration, the console, and the routes of the services.
 #pragma once
 
+#include "front/access/request_limits.h"
 #include "front/http/http.h"
 #include "front/http/http_guard.h"
 #include "front/service/operator_routes.h"
@@ -39,6 +40,7 @@ class HttpFace {
   NodePorts ports_;
   Log log_;
   HttpGuard& guard_;
+  RequestLimits limits_;
   ConsoleFace console_;
   StoryRequests stories_;
   std::unique_ptr<JoinRequests> joins_;            // where there is a process around the node

@@ -1,15 +1,24 @@
 #include "services/ledgers/ledger_service_caller.h"
 
 #include "front/access/all_chain_users.h"
+#include "front/access/over_limit.h"
 #include "front/service/service.h"
 
 namespace asterism::ledgers {
 
 Task<std::expected<Caller, HttpResponse>> identify_caller(const ServiceContext& context, std::string_view chain,
-                                                          const HttpRequest& request) {
+                                                          const HttpRequest& request, RequestLimits* limits) {
   auto user = co_await context.http_guard.sender(request);
   if (!user) co_return std::unexpected(std::move(user.error()));
-  co_return Caller{.context = &context, .chain = chain, .user = std::move(*user), .from = request.from};
+  Caller caller{.context = &context, .chain = chain, .user = std::move(*user), .from = request.from, .limits = limits};
+  if (const Status counted = caller.count_request(); !counted)
+    co_return std::unexpected(HttpResponse::text(429, counted.error().message + "\n"));
+  co_return caller;
+}
+
+Status Caller::count_request() const {
+  if (!user || limits == nullptr || limits->take(user->role(), context->executor.now())) return {};
+  return fail(ErrorCode::overloaded, "{}", over_limit_message(user->role()));
 }
 
 Status Caller::check_login() const {

@@ -9,8 +9,9 @@
 #include "front/http/http_message.h"
 
 namespace asterism {
+class RequestLimits;
 struct ServiceContext;
-}
+}  // namespace asterism
 
 namespace asterism::ledgers {
 
@@ -21,14 +22,18 @@ struct Caller {
   /// None in a cluster without logins, and for clients that can read the node's folder: they may do everything.
   std::optional<Principal> user{};
   asterism::Address from{};
+  RequestLimits* limits = nullptr;  // null: its calls are not limited
 
   /// Errors: unauthorized if the user's role has been dropped since the login, or may not log in.
   Status check_login() const;
+  /// Counts one request against the role's requests_per_second. Errors: overloaded.
+  Status count_request() const;
 };
 
-/// The sender of a request, or the response that refuses its login.
+/// The sender of a request, or the response that refuses it. With `limits`, which must outlive the caller, the request
+/// is counted, and may be refused with 429.
 Task<std::expected<Caller, HttpResponse>> identify_caller(const ServiceContext& context, std::string_view chain,
-                                                          const HttpRequest& request);
+                                                          const HttpRequest& request, RequestLimits* limits = nullptr);
 
 /// Adds one call of JSON-RPC to the service's traffic when it ends. The caller must outlive it.
 class CountedCall {

@@ -2,6 +2,7 @@
 
 #include "engine/base/hash.h"
 #include "engine/runtime/io.h"
+#include "front/access/over_limit.h"
 #include "front/clients/pipeline.h"
 #include "services/files/hdfs/block_transfer.h"
 
@@ -68,7 +69,13 @@ class Server::CallConnection {
       pipeline_.flush();
       if (!known && !protocol_.login().empty())
         (void)server_.context_.logins->note_login(protocol_.login(), stream.remote_address(), status);
+      Executor& executor = server_.context_.executor;
       for (RpcCall& call : calls) {
+        if (server_.tokens_ != nullptr && !server_.limits_.take(call.user, executor.now())) {
+          // Nobody waits for the answers, and the calls would use up the role's limit.
+          if (pipeline_.closed()) break;
+          co_await wait_for_request_limit(server_.limits_, call.user, executor);
+        }
         while (pipeline_.full()) co_await pipeline_.progress();
         Pipeline::Ticket ticket = pipeline_.admit(call.request.size());
         pipeline_.spawn(answer(std::move(call), std::move(ticket)));

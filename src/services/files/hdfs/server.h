@@ -1,6 +1,7 @@
 // Serves HDFS's clients: connections for calls about names, and for the bytes of blocks.
 #pragma once
 
+#include "front/access/request_limits.h"
 #include "front/clients/connections.h"
 #include "front/service/service.h"
 #include "services/files/hdfs/name_calls.h"
@@ -38,6 +39,7 @@ class Server {
   ServiceContext& context_;
   Files& files_;
   const Tokens* const tokens_;
+  RequestLimits limits_{context_.access};
   OpenWrites writes_;
   NameCalls calls_;
   std::map<std::string, LatencyHistogram> call_times_;  // by method, from the whole call to its answer

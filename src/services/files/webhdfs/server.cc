@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <boost/json/serialize.hpp>
 
+#include "front/access/over_limit.h"
 #include "services/files/hdfs/semantics.h"
 
 namespace asterism::webhdfs {
@@ -30,6 +31,18 @@ bool expects_redirect(const HttpRequest& request) {
 bool carries_bytes(const Call& call) {
   return (call.method == HttpMethod::put && call.operation == "CREATE") ||
          (call.method == HttpMethod::post && call.operation == "APPEND");
+}
+
+/// Whether the request is the one to which a redirect sends a client.
+bool is_redirected(const Call& call) {
+  const bool has_redirect = carries_bytes(call) || call.operation == "OPEN" || call.operation == "GETFILECHECKSUM";
+  return has_redirect && call.flag("data", false).value_or(false);
+}
+
+HttpResponse over_limit_response(std::string_view role) {
+  HttpResponse response = error_response(Error{ErrorCode::unavailable, over_limit_message(role)});
+  response.status = 429;
+  return response;
 }
 
 Task<Status> respond(HttpExchange& exchange, Outcome outcome) {
@@ -127,6 +140,11 @@ Task<std::optional<HttpResponse>> Server::identify(const HttpRequest& request, C
     sender = std::move(*guarded);
   }
   if (!sender) co_return std::nullopt;
+  if (!limits_.take(sender->role(), context_.executor.now())) {
+    // A client that starts again after a 429 could spend the whole limit on redirects.
+    if (!is_redirected(call)) co_return over_limit_response(sender->role());
+    co_await wait_for_request_limit(limits_, sender->role(), context_.executor);
+  }
   const uint64_t number = call.user.request;
   call.user = FileUser::of(*sender);
   call.user.request = number;

@@ -1,6 +1,7 @@
 // Serves WebHDFS: files over HTTP. A node is NameNode and DataNode in one.
 #pragma once
 
+#include "front/access/request_limits.h"
 #include "front/http/http.h"
 #include "front/service/service.h"
 #include "services/files/webhdfs/operations.h"
@@ -36,6 +37,7 @@ class Server {
 
   ServiceContext& context_;
   Files& files_;
+  RequestLimits limits_{context_.access};
   HeldFiles held_{context_.executor};
   const Environment environment_;
   uint64_t calls_ = 0;

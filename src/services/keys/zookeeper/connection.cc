@@ -1,6 +1,7 @@
 #include "services/keys/zookeeper/connection.h"
 
 #include "engine/runtime/timeout.h"
+#include "front/access/over_limit.h"
 #include "front/clients/client_input.h"
 #include "front/clients/pipeline.h"
 #include "front/service/secret_random.h"
@@ -19,6 +20,9 @@ constexpr size_t handshake_bytes_max = 1024;
 constexpr Duration renew_after = 250ms;
 /// For a client to take the last replies.
 constexpr Duration farewell_limit = 2s;
+constexpr int32_t ping_reply_xid = -2;
+/// While requests are delayed. Clients give a connection up after a quarter of the timeout at the earliest.
+constexpr int ping_replies_per_timeout = 8;
 
 std::unexpected<Error> connection_ends(std::string_view why) { return fail(ErrorCode::closed, "{}", why); }
 
@@ -61,6 +65,7 @@ class Connection final : Rounds::Client {
   struct Arrived {
     BytesView frame;
     Request request;
+    bool is_counted = false;  // against the role's requests_per_second
   };
 
   Instant now() const { return server_.context.executor.now(); }
@@ -114,6 +119,7 @@ class Connection final : Rounds::Client {
       reply(Code::unimplemented);
       co_return connection_ends("an unknown operation");
     }
+    if (!is_within_limit(arrived_.front())) co_return co_await throttle();
     if (class_of(op) == OpClass::local || !login_.may_send(op)) co_return co_await serve_locally();
     if (class_of(op) == OpClass::read) co_return co_await ask(run_length());
     co_return co_await serve_writes(run_length());
@@ -139,12 +145,33 @@ class Connection final : Rounds::Client {
     co_return Status();
   }
 
-  /// The first requests, as far as they are permitted and of one class.
-  size_t run_length() const {
+  bool is_within_limit(Arrived& arrived) {
+    const std::optional<Principal>& role = login_.role();
+    const Op op = arrived.request.op;
+    if (!role || arrived.is_counted || op == Op::ping || op == Op::close_session) return true;
+    arrived.is_counted = server_.limits.take(role->role(), now());
+    return arrived.is_counted;
+  }
+
+  /// Waits a moment. The client's pings are unread behind the delayed requests, so it renews the session and answers a
+  /// ping in advance.
+  Task<Status> throttle() {
+    if (now() >= next_ping_reply_) {
+      CO_TRY_STATUS(co_await ask(0));
+      append_reply(pipeline_.output(), {.xid = ping_reply_xid, .zxid = zxid_}, {});
+      pipeline_.flush();
+      next_ping_reply_ = now() + timeout_ / ping_replies_per_timeout;
+    }
+    co_await sleep_for(request_limit_poll);
+    co_return Status();
+  }
+
+  /// The first requests, as far as they are permitted, within the role's limit and of one class.
+  size_t run_length() {
     const OpClass first = class_of(arrived_.front().request.op);
     size_t length = 0;
-    for (const Arrived& each : arrived_) {
-      if (class_of(each.request.op) != first || !login_.may_send(each.request.op)) break;
+    for (Arrived& each : arrived_) {
+      if (class_of(each.request.op) != first || !login_.may_send(each.request.op) || !is_within_limit(each)) break;
       ++length;
       if (each.request.op == Op::close_session) break;
     }
@@ -302,6 +329,7 @@ class Connection final : Rounds::Client {
 
   std::deque<Arrived> arrived_;  // unanswered requests, which point into input_
   Instant arrived_at_;
+  Instant next_ping_reply_;  // of throttle()
   uint64_t requests_ = 0;
   size_t asked_ = 0;  // requests in the round that is in flight
   std::optional<Status> round_outcome_;

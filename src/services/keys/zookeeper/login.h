@@ -19,6 +19,8 @@ class Login {
   /// Whether the role may send such a request. The znodes' ACLs apply besides.
   bool may_send(Op op) const;
   bool may_read(BytesView acl);
+  /// None before the login, and where none is required.
+  const std::optional<Principal>& role() const { return role_; }
   /// With the role's present rights.
   const Identities& identities();
   /// The body of the reply to whoAmI.

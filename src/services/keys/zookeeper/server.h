@@ -1,6 +1,7 @@
 // What the connections of one node share.
 #pragma once
 
+#include "front/access/request_limits.h"
 #include "front/service/service.h"
 #include "services/keys/zookeeper/rounds.h"
 
@@ -10,6 +11,7 @@ struct Server {
   ServiceContext context;
   Group group{context.member};
   Rounds rounds{group, context.executor};
+  RequestLimits limits{context.access};
   std::vector<Bytes> spare_buffers{};  // for the pipelines
   uint16_t port = 0;
   uint64_t requests = 0, replies = 0, events = 0;

@@ -13,19 +13,17 @@ constexpr Duration asking_patience = 30s;
 constexpr size_t waiting_max = 64;
 constexpr uint64_t usual_receipt_wait_ms = 30'000, receipt_wait_ms_max = 300'000;
 constexpr int not_mined_in_time = 4;  // EIP-7966
+constexpr const char* batch_too_large =
+    "the call was not run, since the batch's answers are too large: ask for less at a time";
 
 Error too_many_calls() { return {ErrorCode::overloaded, "too many calls are under way: try again later"}; }
 
 Task<Result<Semaphore::Permit>> turn_of(Semaphore& semaphore) { co_return co_await semaphore.acquire(); }
 
-/// For a call behind those whose answers have filled a batch. Nothing for a notification.
-Bytes answer_unrun(const json::value& request) {
+/// For a call of a batch that is refused. Nothing for a notification.
+Bytes answer_unrun(const json::value& request, const RpcError& why) {
   const json::value* id = request.is_object() ? request.get_object().if_contains("id") : nullptr;
-  if (id == nullptr) return {};
-  const RpcError full{
-      .code = RpcError::refused,
-      .message = "the call was not run, since the batch's answers are too large: ask for less at a time"};
-  return encode_response(*id, encode_error(full));
+  return id == nullptr ? Bytes() : encode_response(*id, encode_error(why));
 }
 
 Status status_of_response(BytesView members) {
@@ -50,7 +48,16 @@ Task<Bytes> ServedChain::answer(Bytes request, Caller caller) {
   }
   Bytes answers;
   for (const json::value& one : *batch) {
-    const Bytes answer = answers.size() > answer_bytes_max ? answer_unrun(one) : co_await answer_one(one, caller);
+    // The request itself was counted for the first call.
+    const Status counted = &one == batch->begin() ? Status() : caller.count_request();
+    Bytes answer;
+    if (!counted) {
+      answer = answer_unrun(one, {.code = RpcError::overloaded, .message = counted.error().message});
+    } else if (answers.size() > answer_bytes_max) {
+      answer = answer_unrun(one, {.code = RpcError::refused, .message = batch_too_large});
+    } else {
+      answer = co_await answer_one(one, caller);
+    }
     if (answer.empty()) continue;
     answers += answers.empty() ? "[" : ",";
     answers += answer;

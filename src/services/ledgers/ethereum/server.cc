@@ -8,7 +8,7 @@ Status EthereumServer::listen(const asterism::Address& address) {
   TRY(auto listener, context_.clients.listen(address));
   HttpRouter router;
   router.add(HttpMethod::post, "/", [this](HttpRequest request) -> Task<HttpResponse> {
-    auto caller = co_await admit(request);
+    auto caller = co_await admit(request, &limits_);
     if (!caller) co_return std::move(caller.error());
     Bytes answer = co_await chain_.answer(std::move(request.body), std::move(*caller));
     co_return answer.empty() ? HttpResponse{.status = 204, .headers = {}, .body = {}}
@@ -17,13 +17,15 @@ Status EthereumServer::listen(const asterism::Address& address) {
   router.add_websocket(
       "/",
       [this](WebSocketConnection& socket, const HttpRequest& request) -> Task<void> {
-        auto caller = co_await admit(request);
+        // The handshake was counted before the upgrade.
+        auto caller = co_await admit(request, nullptr);
         if (!caller) co_return;
+        caller->limits = &limits_;
         ClientSocket client(socket, chain_, std::move(*caller), context_.executor);
         co_await client.run();
       },
       [this](const HttpRequest& request) -> Task<std::optional<HttpResponse>> {
-        auto caller = co_await admit(request);
+        auto caller = co_await admit(request, &limits_);
         if (!caller) co_return std::move(caller.error());
         co_return std::nullopt;
       });
@@ -39,10 +41,10 @@ Status EthereumServer::listen(const asterism::Address& address) {
 }
 
 /// With logins, rejects cross-origin requests: a browser lets other pages act for a user that has logged in.
-Task<std::expected<Caller, HttpResponse>> EthereumServer::admit(const HttpRequest& request) {
+Task<std::expected<Caller, HttpResponse>> EthereumServer::admit(const HttpRequest& request, RequestLimits* limits) {
   if (context_.http_guard.on() && request.header("Origin") != nullptr && !is_same_origin(request))
     co_return std::unexpected(HttpResponse::text(403, "with logins, no page from elsewhere may do this\n"));
-  co_return co_await identify_caller(context_, ethereum_chain, request);
+  co_return co_await identify_caller(context_, ethereum_chain, request, limits);
 }
 
 void EthereumServer::report(MetricsPage& page) const {

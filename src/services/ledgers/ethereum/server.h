@@ -1,6 +1,7 @@
 // JSON-RPC over HTTP and WebSockets on one port, with subscriptions on the latter.
 #pragma once
 
+#include "front/access/request_limits.h"
 #include "front/service/service.h"
 #include "services/ledgers/ethereum/served_chain.h"
 
@@ -21,10 +22,11 @@ class EthereumServer {
   void report(MetricsPage& page) const;
 
  private:
-  Task<std::expected<Caller, HttpResponse>> admit(const HttpRequest& request);
+  Task<std::expected<Caller, HttpResponse>> admit(const HttpRequest& request, RequestLimits* limits);
 
   ServiceContext& context_;
   ServedChain& chain_;
+  RequestLimits limits_{context_.access};
   std::unique_ptr<HttpServer> http_;
 };
 

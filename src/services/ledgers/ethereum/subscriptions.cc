@@ -4,6 +4,7 @@
 
 #include "engine/runtime/io.h"
 #include "engine/runtime/timeout.h"
+#include "front/access/over_limit.h"
 #include "services/ledgers/ethereum/filters.h"
 
 namespace asterism::ledgers {
@@ -48,6 +49,7 @@ bool ClientSocket::has_ended() {
 Task<void> ClientSocket::answer_calls() {
   while (true) {
     const auto message = co_await socket_.receive();
+    while (message && !caller_.count_request()) co_await sleep_for(request_limit_poll);
     if (!message || has_ended()) co_return end({});
     json::error_code error;
     const json::value request = json::parse(message->payload, error);

@@ -7,6 +7,9 @@ namespace asterism::kafka {
 
 namespace {
 
+/// Java's client pauses for the time that it is told, although the request has waited already.
+constexpr Duration told_throttle_max = 1s;
+
 template <class Response>
 Buffers frame(const RequestHeader& header, Response& response) {
   Bytes out(length_bytes, '\0');
@@ -42,8 +45,12 @@ bool carries_error(const Part& part) {
 }
 
 template <class Response>
-Buffers count_and_frame(Traffic& traffic, const RequestHeader& header, Response& response) {
+Buffers count_and_frame(Traffic& traffic, Client& client, const RequestHeader& header, Response& response) {
   traffic.errors += carries_error(response);
+  if constexpr (requires { response.throttle_time_ms; }) {
+    const Duration throttled = std::min(std::exchange(client.throttled, {}), told_throttle_max);
+    response.throttle_time_ms = static_cast<int32_t>(throttled / 1ms);
+  }
   return frame(header, response);
 }
 
@@ -91,7 +98,7 @@ template <class Request>
 Task<Result<Buffers>> Broker::answer(Client& client, const RequestHeader& header, BytesView body) {
   CO_TRY(Request request, decode<Request>(body, header.api_version));
   auto response = co_await serve(client, std::move(request), header.api_version);
-  co_return count_and_frame(context().traffic, header, response);
+  co_return count_and_frame(context().traffic, client, header, response);
 }
 
 Task<Result<Buffers>> Broker::serve_produce(Client& client, const RequestHeader& header, const Buffer& message,
@@ -99,7 +106,7 @@ Task<Result<Buffers>> Broker::serve_produce(Client& client, const RequestHeader&
   CO_TRY(auto request, decode<ProduceRequest>(body, header.api_version));
   const bool wants_response = request.acks != 0;
   auto response = co_await produce(client, std::move(request), header.api_version, message);
-  if (wants_response) co_return count_and_frame(context().traffic, header, response);
+  if (wants_response) co_return count_and_frame(context().traffic, client, header, response);
   // A closed connection is the only error that this client can get. It then refreshes its metadata.
   CO_TRY_STATUS(check_stored(response));
   co_return Buffers();
@@ -147,7 +154,7 @@ Task<Result<Buffers>> Broker::serve_login(Client& client, const RequestHeader& h
     response.error = Error::sasl_authentication_failed;
     response.error_message = answer.error().message;
   }
-  co_return count_and_frame(context().traffic, header, response);
+  co_return count_and_frame(context().traffic, client, header, response);
 }
 
 Task<Result<Buffers>> Broker::serve(Client& client, const Buffer& message) {

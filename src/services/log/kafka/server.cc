@@ -1,6 +1,7 @@
 #include "services/log/kafka/server.h"
 
 #include "engine/runtime/io.h"
+#include "front/access/over_limit.h"
 #include "front/clients/pipeline.h"
 #include "services/log/kafka/frame.h"
 #include "services/log/kafka/messages/api.h"
@@ -15,6 +16,16 @@ constexpr size_t read_bytes = 256 << 10;
 /// These wait for records or for other members, so their time says nothing about the node.
 bool waits_on_purpose(ApiKey key) {
   return key == ApiKey::fetch || key == ApiKey::join_group || key == ApiKey::sync_group;
+}
+
+/// A delayed heartbeat could end a membership.
+bool is_heartbeat(ApiKey key) {
+  return key == ApiKey::heartbeat || key == ApiKey::consumer_group_heartbeat || key == ApiKey::share_group_heartbeat;
+}
+
+/// -1 if the request is too short.
+int16_t api_key_of(BytesView request) {
+  return request.size() < 2 ? int16_t{-1} : load_big_endian<int16_t>(request.data());
 }
 
 }  // namespace
@@ -41,7 +52,11 @@ class Server::Connection {
       const uint64_t before = received_.received();
       if (!co_await receive(pipeline_.stream(), received_, knows_client() ? read_bytes : login_bytes_max)) break;
       server_.counters_.bytes_received += received_.received() - before;
-      while (!pipeline_.closed() && take_request()) {
+      while (std::optional<Bytes> request = take_request()) {
+        if (!is_within_limit(*request)) co_await throttle();
+        if (pipeline_.closed()) break;
+        Pipeline::Ticket ticket = pipeline_.admit(request->size());
+        pipeline_.spawn(answer_request(std::move(*request), std::move(ticket)));
         while (pipeline_.full() || is_logging_in()) co_await pipeline_.progress();
       }
     }
@@ -52,24 +67,32 @@ class Server::Connection {
   bool knows_client() const { return client_.login == nullptr; }
   bool is_logging_in() const { return !knows_client() && pipeline_.pending() > 0 && !pipeline_.closed(); }
 
-  /// False where no whole request is there.
-  bool take_request() {
+  /// Nothing where no whole request is there, or the connection is closed.
+  std::optional<Bytes> take_request() {
+    if (pipeline_.closed()) return std::nullopt;
     auto received = receive_request(received_, knows_client() ? request_bytes_max : login_bytes_max);
-    if (!received) {
-      close(received.error());
-      return false;
-    }
-    std::optional<Bytes>& request = *received;
-    if (!request) return false;
-    Pipeline::Ticket ticket = pipeline_.admit(request->size());
-    pipeline_.spawn(answer_request(std::move(*request), std::move(ticket)));
-    return true;
+    if (received) return std::move(*received);
+    close(received.error());
+    return std::nullopt;
+  }
+
+  bool is_within_limit(BytesView request) {
+    if (!client_.principal || is_heartbeat(ApiKey{api_key_of(request)})) return true;
+    return server_.limits_.take(client_.principal->role(), server_.log_.context().executor.now());
+  }
+
+  Task<void> throttle() {
+    ASSERT(client_.principal);
+    Executor& executor = server_.log_.context().executor;
+    const Instant began = executor.now();
+    co_await wait_for_request_limit(server_.limits_, client_.principal->role(), executor);
+    client_.throttled += executor.now() - began;
   }
 
   Task<void> answer_request(Buffer request, Pipeline::Ticket ticket) {
     ServiceContext& context = server_.log_.context();
     const Instant begun = context.executor.now();
-    const auto key = request.size() < 2 ? int16_t{-1} : load_big_endian<int16_t>(request.data());
+    const auto key = api_key_of(request);
     auto body = co_await server_.broker_.serve(client_, request);
     const Duration took = context.executor.now() - begun;
     // The broker counts the errors within answers.
@@ -94,7 +117,10 @@ class Server::Connection {
 };
 
 Server::Server(log::PartitionedLog& log)
-    : log_(log), broker_(log), connections_(log.context().executor, log.context().clients, connections_max) {}
+    : log_(log),
+      broker_(log),
+      limits_(log.context().access),
+      connections_(log.context().executor, log.context().clients, connections_max) {}
 
 Server::~Server() { stop(); }
 

@@ -5,6 +5,7 @@
 #include <memory>
 
 #include "engine/base/metrics.h"
+#include "front/access/request_limits.h"
 #include "front/clients/connections.h"
 #include "services/log/kafka/broker.h"
 
@@ -38,6 +39,7 @@ class Server {
   log::PartitionedLog& log_;
   Broker broker_;
   ServerCounters counters_;
+  RequestLimits limits_;
   Connections connections_;
 };
 

@@ -3,6 +3,7 @@
 #include <boost/json.hpp>
 
 #include "engine/base/utf8.h"
+#include "front/access/over_limit.h"
 #include "front/service/json_router.h"
 #include "services/queues/admin/admin.h"
 
@@ -313,6 +314,11 @@ Task<HttpResponse> manage(Broker& broker, HttpRequest request) {
     co_return management_error({ErrorCode::unauthorized, "pages from elsewhere may not ask"});
   auto user = co_await broker.context.http_guard.sender(request);
   if (!user) co_return std::move(user.error());
+  if (*user && !broker.limits.take((*user)->role(), broker.context.executor.now())) {
+    HttpResponse refusal = management_error({ErrorCode::overloaded, over_limit_message((*user)->role())});
+    refusal.status = 429;
+    co_return refusal;
+  }
   boost::system::error_code error;
   json::value body = request.body.empty() ? json::object() : json::parse(request.body, error);
   if (!body.is_object()) co_return management_error({ErrorCode::invalid_argument, "the body is no JSON object"});

@@ -51,12 +51,13 @@ Status Server::listen(const Address& address, const ServiceContext* context) {
   HttpServerOptions options;
   options.limits.body_bytes_max = body_bytes_max;
   options.connections_max = connections_max;
+  if (context != nullptr && !limits_) limits_.emplace(context->access);
   HttpRouter router;
   const auto handler = [this, context](HttpRequest request) -> Task<HttpResponse> {
     std::expected<ledgers::Caller, HttpResponse> caller =
         ledgers::Caller{.context = context, .chain = bitcoin_chain, .from = request.from};
     if (context != nullptr && !knows_cookie(request))
-      caller = co_await ledgers::identify_caller(*context, bitcoin_chain, request);
+      caller = co_await ledgers::identify_caller(*context, bitcoin_chain, request, limits_ ? &*limits_ : nullptr);
     if (!caller) co_return std::move(caller.error());
     co_return co_await answer(std::move(request), std::move(*caller));
   };
@@ -119,7 +120,11 @@ Task<HttpResponse> Server::answer(HttpRequest request, ledgers::Caller caller) {
   std::string answers = "[";
   for (const Json& each : *batch) {
     if (answers.size() > 1) answers += ',';
-    if (answers.size() > batch_answers_bytes_max) {
+    // The request itself was counted for the first call.
+    const Status counted = &each == batch->begin() ? Status() : caller.count_request();
+    if (!counted) {
+      answers += to_text(answer_to(each, refuse(Code::misc, "{}", counted.error().message)));
+    } else if (answers.size() > batch_answers_bytes_max) {
       answers += to_text(answer_to(each, refuse(Code::misc, "the answers of the batch are too large: ask for less")));
     } else {
       answers += to_text(co_await answer_one(each, wallet_name, caller, status));

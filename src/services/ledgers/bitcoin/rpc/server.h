@@ -1,6 +1,7 @@
 // Bitcoin's JSON-RPC over HTTP, as bitcoin-cli and libraries speak it.
 #pragma once
 
+#include "front/access/request_limits.h"
 #include "front/http/http.h"
 #include "front/http/http_guard.h"
 #include "services/ledgers/bitcoin/rpc/call.h"
@@ -67,6 +68,7 @@ class Server {
   const Methods methods_;
   std::unique_ptr<Wallets> wallets_;
   Bytes cookie_;
+  std::optional<RequestLimits> limits_;  // where listen() has a context
   std::vector<std::unique_ptr<HttpServer>> servers_;
   TaskGroup tasks_;
 };
