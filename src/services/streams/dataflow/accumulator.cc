@@ -1,6 +1,7 @@
 #include "services/streams/dataflow/accumulator.h"
 
 #include "services/streams/dataflow/sums.h"
+#include "services/streams/types/work_meter.h"
 
 namespace asterism::streams {
 
@@ -64,6 +65,7 @@ class ExtremeAccumulator final : public Accumulator {
     for (size_t index = 0; index < arguments.size(); ++index) {
       scratch_.front() = *arguments[index].value;
       append_row(scratch_, changes[index].bytes);
+      TRY_STATUS(spend_work(value_work + changes[index].bytes.size()));
       orient(changes[index].bytes);
       changes[index].weight = arguments[index].weight;
     }

@@ -4,6 +4,7 @@
 #include "services/streams/dataflow/distinct_values.h"
 #include "services/streams/dataflow/graph.h"
 #include "services/streams/dataflow/operators.h"
+#include "services/streams/types/work_meter.h"
 
 namespace asterism::streams {
 
@@ -43,7 +44,7 @@ class AggregateStep {
   }
 
   SqlStatus run() {
-    std::vector<KeyGroup> groups = group_by_key(source_.changes, aggregate_.keys);
+    TRY(std::vector<KeyGroup> groups, group_by_key(source_.changes, aggregate_.keys));
     if (groups.empty() && aggregate_.keys.empty() && step_.is_first) groups.emplace_back();
     for (const KeyGroup& group : groups) TRY_STATUS(change_group(group));
     return {};
@@ -133,6 +134,7 @@ class AggregateStep {
   }
 
   SqlStatus accumulate(size_t index, const KeyGroup& group, const Bytes& entry) {
+    TRY_STATUS(spend_work(group.changes.size() * row_work));
     const AggregateCall& call = aggregate_.calls[index];
     const WeightedValues arguments = arguments_of(call, group);
     if (arguments.empty()) return {};

@@ -4,6 +4,7 @@
 
 #include "engine/base/assert.h"
 #include "services/streams/dataflow/step.h"
+#include "services/streams/types/work_meter.h"
 
 namespace asterism::streams {
 
@@ -25,6 +26,7 @@ SqlError error_of_row(const Row& row) { return {std::get<std::string>(row[0]), s
 
 Status Answer::State::apply(std::span<const Change> changes) {
   for (const Change& change : changes) {
+    if (!count_work(row_work)) return fail(ErrorCode::closed, "the computation was stopped");
     TRY(const std::optional<Bytes> old, map_.get(change.key));
     if (old) bytes_ -= map_node_bytes + change.key.size() + old->size();
     if (change.value) bytes_ += map_node_bytes + change.key.size() + change.value->size();
@@ -74,7 +76,9 @@ SqlStatus Answer::finish() {
   // A later step without changes would yield nothing.
   if (status_ && is_first_ && !is_complete()) status_ = step();
   is_finished_ = true;
+  // Both may be large, and the thread that takes the rows should not have to free them.
   state_ = State();
+  plan_ = Plan();
   if (status_) status_ = check_counts(sorted_);
   if (status_) status_ = check_counts(errors_);
   if (!status_ || errors_.empty()) return status_;
@@ -129,6 +133,7 @@ SqlStatus Answer::sort_in(const Change& change, std::span<const SortKey> order, 
   const size_t order_bytes = key.size();
   append_row(change.row, key);
   const size_t bytes = map_node_bytes + key.size();
+  TRY_STATUS(spend_work(bytes));
   const auto [found, is_new] = rows.try_emplace(std::move(key), Copies{.order_bytes = order_bytes});
   if (is_new) result_bytes_ += bytes;
   TRY(found->second.count, add_weights(found->second.count, change.weight));

@@ -41,8 +41,8 @@ struct StepLimits {
 
 /// Takes one step. `inputs` go by Plan::inputs, and no row's weight may ever sum to less than 0. `state` is the plan's
 /// alone, is empty before the first step, and is all that is kept between steps. The first step also yields what does
-/// not depend on an input. Errors: program_limit_exceeded, and the state's own; the state's changes must then be
-/// dropped, and a step with fewer changes may succeed.
+/// not depend on an input. Errors: program_limit_exceeded, those of a WorkMeter, and the state's own; the state's
+/// changes must then be dropped, and a step with fewer changes may succeed.
 SqlResult<StepOutput> run_step(const Plan& plan, std::span<const StepInput> inputs, bool is_first, OrderedMap& state,
                                const StepLimits& limits = {});
 

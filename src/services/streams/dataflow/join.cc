@@ -5,6 +5,7 @@
 
 #include "services/streams/dataflow/keyed_changes.h"
 #include "services/streams/dataflow/operators.h"
+#include "services/streams/types/work_meter.h"
 
 namespace asterism::streams {
 
@@ -34,13 +35,15 @@ class JoinStep {
   }
 
   SqlStatus run() {
-    const std::vector<KeyGroup> lefts = group_by_key(left_.changes, join_.left_keys);
-    const std::vector<KeyGroup> rights = group_by_key(right_.changes, join_.right_keys);
+    TRY(const std::vector<KeyGroup> lefts, group_by_key(left_.changes, join_.left_keys));
+    TRY(const std::vector<KeyGroup> rights, group_by_key(right_.changes, join_.right_keys));
     TRY_STATUS(keep_if_small(JoinEntry::right_row, lefts.size()));
     TRY_STATUS(keep_if_small(JoinEntry::left_row, rights.size()));
     boost::unordered_flat_map<BytesView, const KeyGroup*> pending_rights;
-    for (const KeyGroup& right : rights)
+    for (const KeyGroup& right : rights) {
+      TRY_STATUS(spend_work(row_work));
       if (!has_null_key(right, join_.right_keys)) pending_rights.emplace(right.key, &right);
+    }
 
     for (const KeyGroup& left : lefts) {
       if (has_null_key(left, join_.left_keys)) {
@@ -105,6 +108,7 @@ class JoinStep {
     for (const Change* change : changes) {
       prepared.push_back({.bytes = {}, .row = &change->row, .weight = change->weight});
       if (is_stored) codec.append(change->row, prepared.back().bytes);
+      TRY_STATUS(spend_work(row_work + prepared.back().bytes.size()));
     }
     if (is_stored) TRY_STATUS(sort_and_merge(prepared));
     return prepared;

@@ -4,10 +4,37 @@
 #include <boost/unordered/unordered_flat_map.hpp>
 
 #include "services/streams/dataflow/graph.h"
+#include "services/streams/types/work_meter.h"
 
 namespace asterism::streams {
 
-std::vector<KeyGroup> group_by_key(std::span<const Change> changes, std::span<const uint32_t> columns) {
+namespace {
+
+/// Sorts halves and merges them, because std::sort cannot be stopped.
+SqlStatus sort_by_bytes(std::span<EncodedChange> changes) {
+  constexpr size_t sorted_at_once_max = 16 << 10;
+  if (changes.size() <= sorted_at_once_max) {
+    std::ranges::sort(changes, {}, &EncodedChange::bytes);
+    return spend_work(changes.size() * row_work);
+  }
+  const size_t half = changes.size() / 2;
+  TRY_STATUS(sort_by_bytes(changes.first(half)));
+  TRY_STATUS(sort_by_bytes(changes.subspan(half)));
+  std::vector<EncodedChange> lefts;
+  lefts.reserve(half);
+  std::ranges::move(changes.first(half), std::back_inserter(lefts));
+  size_t merged = 0, right = half;
+  for (EncodedChange& left : lefts) {
+    TRY_STATUS(spend_work(row_work));
+    while (right < changes.size() && changes[right].bytes < left.bytes) changes[merged++] = std::move(changes[right++]);
+    changes[merged++] = std::move(left);
+  }
+  return {};
+}
+
+}  // namespace
+
+SqlResult<std::vector<KeyGroup>> group_by_key(std::span<const Change> changes, std::span<const uint32_t> columns) {
   std::vector<KeyGroup> groups;
   boost::unordered_flat_map<Bytes, size_t> places;
   Bytes key;
@@ -15,6 +42,7 @@ std::vector<KeyGroup> group_by_key(std::span<const Change> changes, std::span<co
     if (change.weight == 0) continue;
     key.clear();
     for (const uint32_t column : columns) append_key(change.row[column], key);
+    TRY_STATUS(spend_work(row_work + key.size()));
     const auto [found, is_new] = places.try_emplace(key, groups.size());
     if (is_new) groups.push_back({.key = key});
     groups[found->second].changes.push_back(&change);
@@ -23,7 +51,7 @@ std::vector<KeyGroup> group_by_key(std::span<const Change> changes, std::span<co
 }
 
 SqlStatus sort_and_merge(std::vector<EncodedChange>& changes) {
-  std::ranges::sort(changes, {}, &EncodedChange::bytes);
+  TRY_STATUS(sort_by_bytes(changes));
   for (size_t place = 1; place < changes.size(); ++place) {
     EncodedChange& previous = changes[place - 1];
     if (previous.bytes != changes[place].bytes) continue;

@@ -12,7 +12,7 @@ struct KeyGroup {
 };
 
 /// Groups are in the order of their first changes, and none is empty. Changes of weight 0 are left out.
-std::vector<KeyGroup> group_by_key(std::span<const Change> changes, std::span<const uint32_t> columns);
+SqlResult<std::vector<KeyGroup>> group_by_key(std::span<const Change> changes, std::span<const uint32_t> columns);
 
 /// A change with bytes that tell its row from the others.
 struct EncodedChange {

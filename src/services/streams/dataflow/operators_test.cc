@@ -1,7 +1,9 @@
 // What steps cost, and how they end at their limits.
 #include <gtest/gtest.h>
 
+#include "services/streams/dataflow/keyed_changes.h"
 #include "services/streams/dataflow/test_plans.h"
+#include "services/streams/types/work_meter.h"
 
 namespace asterism::streams::operators_test {
 
@@ -163,6 +165,23 @@ TEST(TopLimits, NumberingAHeavyRowEndsEarly) {
   View view = filled_top({.is_numbered = true}, false);
   const Changes heavy = {{.row = integers({1, 0}), .weight = INT64_MAX}};
   EXPECT_EQ(view.step({heavy}, {.bytes_max = 10'000}).error().state, "54000");
+}
+
+TEST(SortAndMerge, SortsManyChangesInPiecesAndCanBeStopped) {
+  constexpr size_t distinct = 50'000;
+  std::vector<EncodedChange> changes;
+  for (size_t i = 0; i < 2 * distinct; ++i)
+    changes.push_back({.bytes = std::to_string(i * 7919 % distinct), .weight = 1});
+  {
+    const WorkMeter meter(0);
+    std::vector<EncodedChange> stopped = changes;
+    EXPECT_FALSE(sort_and_merge(stopped));
+    EXPECT_EQ(stopped.back().bytes, changes.back().bytes);
+  }
+  ASSERT_TRUE(sort_and_merge(changes));
+  EXPECT_EQ(changes.size(), distinct);
+  EXPECT_TRUE(std::ranges::is_sorted(changes, {}, &EncodedChange::bytes));
+  EXPECT_EQ(std::ranges::count(changes, 2, &EncodedChange::weight), distinct);
 }
 
 }  // namespace asterism::streams::operators_test

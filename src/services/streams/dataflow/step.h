@@ -22,7 +22,7 @@ SqlResult<Row> decode_stored_row(BytesView bytes, std::span<const Type> types);
 /// The error of a step that passes StepLimits::bytes_max.
 SqlError too_many_bytes(uint64_t bytes_max);
 
-/// Counts what a step has used. Errors: program_limit_exceeded.
+/// Counts what a step has used, also for the thread's WorkMeter. Errors: program_limit_exceeded, query_canceled.
 class StepBudget {
  public:
   explicit StepBudget(const StepLimits& limits) : limits_(limits) {}

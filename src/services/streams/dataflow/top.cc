@@ -4,6 +4,7 @@
 
 #include "services/streams/dataflow/keyed_changes.h"
 #include "services/streams/dataflow/operators.h"
+#include "services/streams/types/work_meter.h"
 
 namespace asterism::streams {
 
@@ -45,7 +46,8 @@ class TopStep {
       for (const Change& change : source_.changes) TRY_STATUS(step_.output.add(change.row, change.weight));
       return {};
     }
-    for (const KeyGroup& partition : group_by_key(source_.changes, top_.partition)) {
+    TRY(const std::vector<KeyGroup> partitions, group_by_key(source_.changes, top_.partition));
+    for (const KeyGroup& partition : partitions) {
       prefix_ = step_.state.prefix() + partition.key;
       sample_ = &partition.changes.front()->row;
       TRY_STATUS(drops_rest_ && window_.end == 1 ? replace_first(partition) : merge(partition));
@@ -90,8 +92,10 @@ class TopStep {
   /// The partition's only entry is its first row, so a get finds it and no deleted entries pile up.
   SqlStatus replace_first(const KeyGroup& partition) {
     const Row* first = sample_;
-    for (const Change* change : std::span(partition.changes).subspan(1))
+    for (const Change* change : std::span(partition.changes).subspan(1)) {
+      TRY_STATUS(spend_work(row_work));
       if (precedes(change->row, *first)) first = &change->row;
+    }
     TRY(const std::optional<Bytes> stored, step_.state.get(prefix_));
     if (stored) {
       TRY(Row old, codec_.decode(*stored, *sample_, top_.partition));
@@ -125,6 +129,7 @@ class TopStep {
     for (const Change* change : partition.changes) {
       changes.push_back({.bytes = order_keys_of(change->row), .row = &change->row, .weight = change->weight});
       codec_.append(change->row, changes.back().bytes);
+      TRY_STATUS(spend_work(row_work + changes.back().bytes.size()));
     }
     TRY_STATUS(sort_and_merge(changes));
     if (changes.empty()) return {};

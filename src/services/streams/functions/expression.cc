@@ -5,6 +5,7 @@
 
 #include "engine/base/assert.h"
 #include "services/streams/types/formats.h"
+#include "services/streams/types/work_meter.h"
 
 namespace asterism::streams {
 
@@ -24,22 +25,39 @@ bool is_true_value(const Value& value) {
   return truth != nullptr && *truth;
 }
 
+/// Pays for producing the value, and for a function that reads it in linear time.
+uint64_t work_for(const Value& value) {
+  if (const auto* text = std::get_if<std::string>(&value)) return value_work + text->size() * byte_work;
+  if (const auto* number = std::get_if<Numeric>(&value))
+    return value_work + (number->heap_bytes() + number->scale()) * byte_work;
+  return value_work;
+}
+
 /// Evaluates without copying: a result points into the row, into the expression, or to `room`, which the caller lends
 /// for a computed value. A null pointer means that the evaluation failed.
 class Evaluator {
  public:
   explicit Evaluator(const Row& row) : row_(row) {}
 
+  /// It fails once the thread's WorkMeter has stopped, so no result of an interrupted function is used.
   const Value* value_of(const Expression& expression, Value& room) {
+    const Value* value = uncounted_value_of(expression, room);
+    if (value == nullptr || count_work(work_for(*value))) [[likely]]
+      return value;
+    error_ = work_stopped().error();
+    return nullptr;
+  }
+
+  std::unexpected<SqlError> take_error() { return std::unexpected(std::move(*error_)); }
+
+ private:
+  const Value* uncounted_value_of(const Expression& expression, Value& room) {
     if (expression.kind == Expression::Kind::constant) return &expression.value;
     if (expression.kind != Expression::Kind::column) return compute(expression, room);
     ASSERT(expression.column < row_.size());
     return &row_[expression.column];
   }
 
-  std::unexpected<SqlError> take_error() { return std::unexpected(std::move(*error_)); }
-
- private:
   const Value* compute(const Expression& expression, Value& room) {
     using enum Expression::Kind;
     switch (expression.kind) {

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "services/streams/functions/test_calls.h"
+#include "services/streams/types/work_meter.h"
 
 namespace asterism::streams {
 namespace {
@@ -39,6 +40,26 @@ TEST(Expression, ANullInTheListMakesAbsenceUnknown) {
             Value{true});
   EXPECT_EQ(value_of_kind(Kind::is_in, {given("int4:3"), given("int4:1"), given("int4")}), Value{});
   EXPECT_EQ(value_of_kind(Kind::is_in, {given("int4:3"), given("int4:1"), given("int4:4")}), Value{false});
+}
+
+TEST(Expression, ALongCallStopsSoonAfterItsMeter) {
+  constexpr uint64_t units_max = 1'000'000;
+  const std::string text = "text:" + std::string(10'000, 'a');
+  std::string zeros_then_one = "jsonb:[", ones = "jsonb:[";
+  for (int i = 0; i < 2000; ++i) {
+    zeros_then_one += "0,";
+    ones += "1,";
+  }
+  const Expression calls[] = {call_written("~~", {text, "text:%" + std::string(5000, 'a') + "b"}).value(),
+                              call_written("replace", {text, "text:a", "text:" + std::string(1000, 'b')}).value(),
+                              call_written("@>", {zeros_then_one + "1]", ones + "1]"}).value()};
+  for (const Expression& call : calls) {
+    const WorkMeter meter(units_max);
+    const SqlResult<Value> value = evaluate(call, {});
+    ASSERT_FALSE(value) << call.function->name;
+    EXPECT_EQ(value.error().state, sqlstate::query_canceled);
+    EXPECT_LT(meter.units(), units_max + 10'000);
+  }
 }
 
 TEST(Expression, CallsNestUpToTheLimit) {

@@ -2,6 +2,7 @@
 #include "services/streams/functions/characters.h"
 #include "services/streams/functions/registry.h"
 #include "services/streams/types/scan.h"
+#include "services/streams/types/work_meter.h"
 
 namespace asterism::streams {
 
@@ -9,6 +10,8 @@ namespace {
 
 /// A match takes at most the product of the two lengths in steps, which is too long for the longest values.
 constexpr size_t like_steps_max = 200'000'000;
+/// Steps are counted in batches, because one takes less time than counting it.
+constexpr size_t like_batch_steps = 1024, like_step_work = 4;
 
 /// After a mismatch, only the last % takes one more character: earlier ones could gain nothing by it.
 SqlResult<bool> is_like(std::string_view text, std::string_view pattern) {
@@ -17,6 +20,7 @@ SqlResult<bool> is_like(std::string_view text, std::string_view pattern) {
   };
   std::optional<Retry> retry;
   for (size_t steps = 0; steps < like_steps_max; ++steps) {
+    if ((steps + 1) % like_batch_steps == 0) TRY_STATUS(spend_work(like_batch_steps * like_step_work));
     if (pattern.starts_with('%')) {
       pattern.remove_prefix(1);
       if (pattern.empty()) return true;

@@ -5,6 +5,7 @@
 #include "services/streams/functions/registry.h"
 #include "services/streams/types/formats.h"
 #include "services/streams/types/scan.h"
+#include "services/streams/types/work_meter.h"
 
 namespace asterism::streams {
 
@@ -55,7 +56,8 @@ SqlResult<Value> text_position(const Function&, Arguments in) {
 /// Each character of `from` with the one at its place in `to`, or with nothing. The first occurrence counts.
 std::map<std::string_view, std::string_view> character_map(std::string_view from, std::string_view to) {
   std::map<std::string_view, std::string_view> map;
-  while (!from.empty()) map.try_emplace(take_character(from), to.empty() ? to : take_character(to));
+  while (!from.empty() && count_work(value_work))
+    map.try_emplace(take_character(from), to.empty() ? to : take_character(to));
   return map;
 }
 
@@ -80,6 +82,7 @@ SqlResult<Value> text_translate(const Function&, Arguments in) {
   const auto replacements = character_map(in.text(1), in.text(2));
   std::string result;
   for (std::string_view text = in.text(0); !text.empty();) {
+    TRY_STATUS(spend_work(value_work));
     const std::string_view character = take_character(text);
     const auto found = replacements.find(character);
     result += found != replacements.end() ? found->second : character;
@@ -95,6 +98,7 @@ SqlResult<Value> text_replace(const Function&, Arguments in) {
   // Stops early where the result is too long already.
   for (size_t at = find_bytes(text, wanted); at != nowhere && result.size() <= value_bytes_max;
        at = find_bytes(text, wanted)) {
+    TRY_STATUS(spend_work(value_work + in.text(2).size()));
     result += text.substr(0, at);
     result += in.text(2);
     text.remove_prefix(at + wanted.size());
@@ -127,6 +131,7 @@ SqlResult<std::string> repeated(std::string_view text, int64_t count) {
   std::string result;
   if (text.empty() || count <= 0) return result;
   TRY_STATUS(check_value_size(text.size() * count));
+  TRY_STATUS(spend_work(text.size() * count * byte_work));
   for (int64_t i = 0; i < count; ++i) result += text;
   return result;
 }

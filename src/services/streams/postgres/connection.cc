@@ -204,9 +204,9 @@ class Connection final : session::Client {
       case frontend::query:
         return on_query(std::move(message.body));
       case frontend::parse:
-        return on_parse(std::move(message.body));
+        return session_.supervise(on_parse(std::move(message.body)));
       case frontend::bind:
-        return on_bind(std::move(message.body));
+        return session_.supervise(on_bind(std::move(message.body)));
       case frontend::execute:
         return on_execute(std::move(message.body));
       case frontend::describe:

@@ -1,12 +1,22 @@
 #include "services/streams/session/context.h"
 
 #include "engine/runtime/compute.h"
+#include "services/streams/types/work_meter.h"
 
 namespace asterism::streams::session {
 
 Task<SqlStatus> compute(Context& context, std::move_only_function<SqlStatus()> work) {
   constexpr Duration simulated_cost = 1ms;
-  return run_computation(context.compute, simulated_cost, std::move(work));
+  struct Interest {
+    ~Interest() { *is_abandoned = true; }
+    std::shared_ptr<std::atomic<bool>> is_abandoned;
+  } const interest{std::make_shared<std::atomic<bool>>(false)};
+
+  auto job = [is_abandoned = interest.is_abandoned, owned = std::move(work)]() mutable {
+    const WorkMeter meter(UINT64_MAX, is_abandoned.get());
+    return owned();
+  };
+  co_return co_await run_computation(context.compute, simulated_cost, std::move(job));
 }
 
 }  // namespace asterism::streams::session

@@ -34,7 +34,8 @@ inline SqlStatus hold(MemoryShare::Hold& holder, uint64_t bytes) {
   return {};
 }
 
-/// Runs pure work on another thread. The work owns all that it touches: see run_computation().
+/// Runs pure work on another thread. The work owns all that it touches: see run_computation(). Destroying the task
+/// stops the work's WorkMeter.
 Task<SqlStatus> compute(Context& context, std::move_only_function<SqlStatus()> work);
 
 }  // namespace asterism::streams::session

@@ -5,6 +5,7 @@
 #include "engine/runtime/timeout.h"
 #include "services/streams/dataflow/answer.h"
 #include "services/streams/session/system_relations.h"
+#include "services/streams/types/work_meter.h"
 
 namespace asterism::streams::session {
 
@@ -58,6 +59,12 @@ class QueryRows final : public RowSource {
  public:
   QueryRows(Context& context, std::shared_ptr<const Query> query, std::vector<OpenInput> inputs)
       : context_(context), query_(std::move(query)), inputs_(std::move(inputs)), ready_(context) {}
+
+  /// Freeing the millions of rows of an unfinished query would hold the core. A running computation frees them itself.
+  ~QueryRows() override {
+    if (work_.use_count() != 1 || !work_->turn || !work_->answer) return;
+    context_.compute.run(0s, [work = std::move(work_)] { work->answer.reset(); }, [](const Status&) {});
+  }
 
   /// Runs a small query to its end on the core. Any other one waits for its turn, and takes its first pages.
   Task<SqlStatus> start(bool is_costly) {
@@ -122,8 +129,10 @@ class QueryRows final : public RowSource {
 
   Task<SqlStatus> feed(std::vector<InputPage> pages) {
     auto job = [work = work_, owned = std::move(pages), are_last = has_read_all()]() mutable {
-      // The pages are freed here, and not on the core.
-      return work->feed(std::exchange(owned, {}), are_last);
+      // The pages, and the rows of a query that has failed or was stopped, are freed here and not on the core.
+      const SqlStatus fed = work->feed(std::exchange(owned, {}), are_last);
+      if (!fed || !count_work(0)) work->answer.reset();
+      return fed;
     };
     CO_TRY_STATUS(co_await compute(context_, std::move(job)));
     if (work_->is_finished) {

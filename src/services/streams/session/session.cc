@@ -44,6 +44,11 @@ uint64_t memory_of_columns(const std::optional<Columns>& columns) {
   return columns ? columns->size() * (sizeof(Column) + name_bytes_max) : 0;
 }
 
+Task<SqlStatus> parse_into(std::shared_ptr<const Script>& script, Context& context, std::string text) {
+  CO_TRY(script, co_await parse_script(context, std::move(text)));
+  co_return SqlStatus();
+}
+
 class Wake final : public Ready {
  public:
   explicit Wake(WaitQueue& queue) : queue_(queue) {}
@@ -73,7 +78,6 @@ std::optional<Transaction::State> Session::transaction_state() const {
   return transaction_ ? std::optional(transaction_->state) : std::nullopt;
 }
 
-/// Runs the work until it ends, or destroys it at a cancellation, at statement_timeout or when a permission is gone.
 Task<SqlStatus> Session::supervise(Task<SqlStatus> work) {
   interruption_ = {};
   is_committing_ = false;
@@ -103,7 +107,8 @@ void Session::interrupt(std::string_view cause) {
 Task<SqlStatus> Session::run(std::string text) {
   statements_.erase("");
   portals_.erase("");
-  CO_TRY(const auto script, co_await parse_script(context_, std::move(text)));
+  std::shared_ptr<const Script> script;
+  CO_TRY_STATUS(co_await supervise(parse_into(script, context_, std::move(text))));
   for (size_t place = 0; place < script->statements.size(); ++place) {
     std::string tag;
     CO_TRY_STATUS(co_await supervise(run_statement(script, place, tag)));

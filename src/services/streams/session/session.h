@@ -44,6 +44,9 @@ class Session {
   /// Rolls back, or marks a transaction block as failed.
   void fail();
 
+  /// Runs the work until it ends, or destroys it at a cancellation, at statement_timeout or when a permission is gone.
+  /// run() and execute() do so themselves; the caller does it for prepare() and open_portal(), which compute constants.
+  Task<SqlStatus> supervise(Task<SqlStatus> work);
   /// Ends the running statement with query_canceled, unless it is being committed. Does nothing between statements.
   void cancel() { interrupt("user request"); }
 
@@ -56,7 +59,6 @@ class Session {
  private:
   // In session.cc.
   Transaction& transaction();
-  Task<SqlStatus> supervise(Task<SqlStatus> work);
   void interrupt(std::string_view cause);
   Task<SqlStatus> run_statement(std::shared_ptr<const Script> script, size_t place, std::string& tag);
   Task<SqlResult<std::shared_ptr<const Binding>>> bind(const Script& script, std::shared_ptr<const Syntax> syntax,

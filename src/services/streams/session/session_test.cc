@@ -10,6 +10,7 @@
 #include "services/streams/session/run_text.h"
 #include "services/streams/session/test_database.h"
 #include "services/streams/types/formats.h"
+#include "services/streams/types/work_meter.h"
 
 namespace asterism::streams::session::session_test {
 
@@ -277,6 +278,21 @@ TEST_F(Sessions, AFeedEndsByLimitTimeoutOrCancellation) {
   user(0).session.cancel();
   EXPECT_EQ(wait(), "error 57014");
   EXPECT_EQ(database().open_feeds, 0);
+}
+
+TEST_F(Sessions, AComputationStopsWhenItsTaskIsDestroyed) {
+  TaskGroup caller(node().context.executor);
+  std::vector<bool> goes_on;
+  const auto work = [&] {
+    goes_on.push_back(count_work(1));
+    caller.cancel();
+    goes_on.push_back(count_work(1));
+    return SqlStatus();
+  };
+  caller.spawn(
+      [](Task<SqlStatus> task) -> Task<void> { (void)co_await std::move(task); }(compute(node().context, work)));
+  ASSERT_TRUE(simulation.run_until([&] { return !goes_on.empty(); }, 10s));
+  EXPECT_EQ(goes_on, (std::vector{true, false}));
 }
 
 TEST_F(Sessions, ACommitIsNotCancelled) {

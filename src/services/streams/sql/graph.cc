@@ -5,7 +5,9 @@
 namespace asterism::streams::sql {
 
 uint32_t Graph::add(Operator added) {
-  bytes_ += sizeof added + added.types.size() * sizeof(Expression);
+  const size_t bytes = sizeof added + added.types.size() * sizeof(Expression);
+  bytes_ += bytes;
+  count_work(bytes * plan_byte_work);
   plan.operators.push_back(std::move(added));
   return static_cast<uint32_t>(plan.operators.size() - 1);
 }

@@ -2,18 +2,23 @@
 #pragma once
 
 #include "services/streams/functions/expression.h"
+#include "services/streams/types/work_meter.h"
 
 namespace asterism::streams::sql {
 
 using Kind = Expression::Kind;
 using Expressions = std::vector<Expression>;
 
-/// Counts the memory of what can grow faster than a statement's text: copies, computed constants and operators.
+/// Counts the memory of what can grow faster than a statement's text: copies, computed constants and operators. The
+/// memory also counts as work, and the budget is exhausted when the thread's WorkMeter has stopped.
 class Budget {
  public:
   explicit Budget(size_t bytes_max) : bytes_max_(bytes_max) {}
-  void spend(size_t bytes) { spent_ += bytes; }
-  bool is_exhausted() const { return spent_ > bytes_max_; }
+  void spend(size_t bytes) {
+    spent_ += bytes;
+    count_work(bytes * plan_byte_work);
+  }
+  bool is_exhausted() const { return spent_ > bytes_max_ || !count_work(0); }
   /// Errors: statement_too_complex.
   SqlStatus check() const;
   SqlResult<Expression> copy(const Expression& expression);

@@ -5,6 +5,7 @@
 #include <map>
 
 #include "services/streams/types/value.h"
+#include "services/streams/types/work_meter.h"
 
 namespace asterism::streams {
 
@@ -87,6 +88,7 @@ class JsonCanonicalizer {
  private:
   /// Also skips the white space around the value.
   SqlStatus copy_value(size_t depth) {
+    TRY_STATUS(spend_work(row_work));
     in_.take_while(is_json_space);
     const bool is_nested = in_.peek() == '[' || in_.peek() == '{';
     if (is_nested && depth == jsonb_depth_max)
@@ -119,8 +121,9 @@ class JsonCanonicalizer {
       if (in_.take_digits().empty()) return invalid_json();
     }
     TRY(const Numeric number, Numeric::parse(start.substr(0, start.size() - in_.rest().size())));
+    const size_t before = out_.size();
     number.append_to(out_);
-    return {};
+    return spend_work((out_.size() - before) * byte_work);  // 1e999 has a thousand digits
   }
 
   SqlStatus copy_array(size_t depth) {
@@ -235,6 +238,8 @@ std::optional<JsonItem> JsonItems::next() {
   }
   item.value = in_.take_bytes(json_item_size(in_.rest()));
   in_.take_bytes(separator_bytes);
+  // Containment and paths read the same items many times.
+  if (!count_work(value_work + item.key.size() + item.value.size())) return std::nullopt;
   return item;
 }
 

@@ -1,0 +1,74 @@
+"""A slow statement hurts only its caller. Times are the node's processor time, so a busy machine does not matter."""
+
+import concurrent.futures
+import os
+import pathlib
+
+import psycopg
+import pytest
+
+from cluster import Cluster, wait_until
+from streams import connect, rows
+
+COMPUTE_NICE = 10
+LIKE = "a LIKE p"  # 10^8 steps for each row
+SERIES = "generate_series(1, 1000000) n"
+SLOW = {
+    "like": f"SELECT count(*) FROM texts WHERE {LIKE}",
+    "constants": "SELECT " + ", ".join(["repeat('a', 20000) LIKE '%' || repeat('a', 10000) || 'b'"] * 20),
+    "regexp": "SELECT count(regexp_replace(a, 'a*b|a', '', 'g')) FROM texts",
+    "series": "SELECT " + "+".join(["(SELECT 1 FROM generate_series(timestamp '2000-01-01', '2000-01-11', '1 s') LIMIT 1)"] * 4),
+    "join": "SELECT count(*) FROM generate_series(1, 7000) a, generate_series(1, 7000) b WHERE a + b < 0",
+    "sort": f"SELECT n FROM {SERIES} ORDER BY n::bigint * 7919 % 1000003",
+    "aggregate": f"SELECT {', '.join(f'stddev(n) FILTER (WHERE n > {i})' for i in range(3))}, count(DISTINCT -n) FROM {SERIES}",
+}
+
+
+@pytest.fixture(scope="module")
+def node(tmp_path_factory):
+    with Cluster(tmp_path_factory.mktemp("slow") / "data", nodes=1) as cluster:
+        with connect(cluster) as connection:
+            connection.execute("CREATE TABLE texts (a text, p text); CREATE TABLE notes (n int)")
+            connection.execute("INSERT INTO texts SELECT repeat('a', 20000) || n, '%' || repeat('a', 10000) || 'b' "
+                               "FROM generate_series(1, 20) n")
+        yield cluster
+
+
+def threads(node, computes):
+    """The state and the processor seconds of each compute thread, or of each other thread."""
+    for path in pathlib.Path(f"/proc/{node.nodes[0]['pid']}/task").glob("*/stat"):
+        fields = path.read_text().rpartition(")")[2].split()
+        if (int(fields[16]) == COMPUTE_NICE) == computes:
+            yield fields[0], (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+
+
+def seconds(node, computes=True):
+    return sum(used for _, used in threads(node, computes))
+
+
+def computing(node):
+    return sum(state != "S" for state, _ in threads(node, True))
+
+
+def compute_for(node, duration, since):
+    wait_until(lambda: seconds(node) >= since + duration, 60, "the statement to compute", every=0.005)
+
+
+def seconds_until_idle(node):
+    before = seconds(node)
+    wait_until(lambda: computing(node) == 0, 60, "the computation to end", every=0.005)
+    return seconds(node) - before
+
+
+@pytest.mark.parametrize("name", SLOW)
+def test_a_cancellation_ends_the_computation(node, name):
+    with connect(node) as connection, concurrent.futures.ThreadPoolExecutor(1) as pool:
+        since = seconds(node)
+        # A prepared statement computes its constants at Parse and Bind.
+        running = pool.submit(connection.execute, SLOW[name], prepare=name == "constants")
+        compute_for(node, 0.3, since)
+        connection.cancel()
+        with pytest.raises(psycopg.errors.QueryCanceled):
+            running.result()
+        assert seconds_until_idle(node) < 0.25  # it includes freeing the rows
+        assert rows(connection, "SELECT 1") == [(1,)]
