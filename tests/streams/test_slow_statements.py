@@ -72,3 +72,16 @@ def test_a_cancellation_ends_the_computation(node, name):
             running.result()
         assert seconds_until_idle(node) < 0.25  # it includes freeing the rows
         assert rows(connection, "SELECT 1") == [(1,)]
+
+
+def test_an_expression_does_not_hold_the_event_loop(node):
+    with connect(node) as slow, connect(node) as neighbour, concurrent.futures.ThreadPoolExecutor(1) as pool:
+        slow.execute("CREATE TABLE few (a text)")
+        slow.execute("INSERT INTO few SELECT a FROM texts LIMIT 2")
+        running = pool.submit(rows, slow, "SELECT count(*) FROM few WHERE a LIKE %s", ["%" + "a" * 10_000 + "b"])
+        waits = []
+        while not running.done():
+            before = seconds(node, computes=False)
+            neighbour.execute("SELECT 1")
+            waits.append(seconds(node, computes=False) - before)
+        assert running.result() == [(0,)] and max(waits) < 0.1

@@ -45,4 +45,26 @@ std::optional<Type> result_type(op::Aggregate::Call::Kind kind, Type argument) {
 
 bool only_appends(const Plan& plan) { return traits_of(plan).back().only_appends; }
 
+uint64_t memory_of_expressions(const std::vector<Expression>& expressions) {
+  uint64_t bytes = 0;
+  for (const Expression& expression : expressions) {
+    bytes += sizeof(Expression) + memory_of_expressions(expression.arguments);
+    if (const auto* text = std::get_if<std::string>(&expression.value)) bytes += text->size();
+  }
+  return bytes;
+}
+
+uint64_t memory_of_plan(const Plan& plan) {
+  uint64_t bytes = 0;
+  for (const Operator& each : plan.operators) {
+    bytes += sizeof(Operator) + each.types.size();
+    if (const auto* map = std::get_if<op::Map>(&each.does))
+      bytes += memory_of_expressions(map->conditions) + memory_of_expressions(map->outputs);
+    if (const auto* join = std::get_if<op::Join>(&each.does)) bytes += memory_of_expressions(join->conditions);
+    if (const auto* values = std::get_if<op::Values>(&each.does))
+      for (const Row& row : values->rows) bytes += memory_of(row);
+  }
+  return bytes;
+}
+
 }  // namespace asterism::streams

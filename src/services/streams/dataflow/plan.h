@@ -148,4 +148,8 @@ Status check_plan(const Plan& plan);
 /// Whether the plan never retracts a row, as long as no input with `only_appends` does.
 bool only_appends(const Plan& plan);
 
+/// Estimates, as memory_of() is for a row.
+uint64_t memory_of_expressions(const std::vector<Expression>& expressions);
+uint64_t memory_of_plan(const Plan& plan);
+
 }  // namespace asterism::streams

@@ -244,10 +244,11 @@ class Connection final : session::Client {
     CO_TRY(work->message, Bind::decode(work->body));
     CO_TRY(const auto prepared, session_.find_statement(std::string(work->message.statement)));
     work->oids = prepared->parameter_oids;
-    if (work->body.size() > session::small_input_bytes_max)
-      CO_TRY_STATUS(co_await session::compute(shared_.sessions, [work] { return work->decode(); }));
-    else
-      CO_TRY_STATUS(work->decode());
+    const auto job = [work] { return work->decode(); };
+    std::optional<SqlStatus> decoded;
+    if (work->body.size() <= session::small_input_bytes_max) decoded = co_await session::try_on_core(job);
+    if (!decoded) decoded = co_await session::compute(shared_.sessions, job);
+    CO_TRY_STATUS(std::move(*decoded));
     const std::string name(work->message.portal);
     CO_TRY_STATUS(co_await session_.open_portal(name, prepared, std::move(work->values)));
     CO_TRY(const auto portal, session_.find_portal(name));

@@ -15,8 +15,6 @@ struct Script {
   std::vector<std::shared_ptr<const Syntax>> statements;
   bool is_translated = false;  // the statements are those of translate_catalog_query()
   bool takes_oids = false;
-  /// It is long, or names a function that can take long for small arguments.
-  bool is_costly = false;
   MemoryShare::Hold held;
 };
 
@@ -32,7 +30,6 @@ struct Binding {
 
   Statement statement{};
   uint64_t bytes = 0;  // an estimate of the statement's memory
-  bool is_costly = false;
 };
 
 /// Fills in the statement. After an error it brings the node's relations up to date, and binds again if they changed.

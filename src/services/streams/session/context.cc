@@ -19,4 +19,18 @@ Task<SqlStatus> compute(Context& context, std::move_only_function<SqlStatus()> w
   co_return co_await run_computation(context.compute, simulated_cost, std::move(job));
 }
 
+Task<std::optional<SqlStatus>> try_on_core(std::move_only_function<SqlStatus()> work) {
+  static_assert(core_work_max < long_call_work);
+  std::optional<SqlStatus> status;
+  uint64_t units = 0;
+  {
+    const WorkMeter meter(core_work_max);
+    status = work();
+    if (meter.has_stopped()) status.reset();
+    units = meter.units();
+  }
+  if (units > work_per_turn) co_await yield_now();
+  co_return status;
+}
+
 }  // namespace asterism::streams::session

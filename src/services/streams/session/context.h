@@ -37,5 +37,7 @@ inline SqlStatus hold(MemoryShare::Hold& holder, uint64_t bytes) {
 /// Runs pure work on another thread. The work owns all that it touches: see run_computation(). Destroying the task
 /// stops the work's WorkMeter.
 Task<SqlStatus> compute(Context& context, std::move_only_function<SqlStatus()> work);
+/// Runs pure work on the core. Yields none if the work was stopped at core_work_max.
+Task<std::optional<SqlStatus>> try_on_core(std::move_only_function<SqlStatus()> work);
 
 }  // namespace asterism::streams::session

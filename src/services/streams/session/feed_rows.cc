@@ -4,7 +4,7 @@ namespace asterism::streams::session {
 
 namespace {
 
-/// A page of at most so many changes is evaluated on the core.
+/// A page of at most so many changes is tried on the core.
 constexpr size_t small_page_changes_max = 64;
 
 /// All that a computation touches.
@@ -15,13 +15,13 @@ struct FeedWork {
   size_t next_change = 0;
   Rows results{};
 
-  /// Evaluates changes of the page until the results are a batch.
+  /// Evaluates changes of the page until the results are a batch. If it is stopped, the next call continues.
   SqlStatus evaluate_some() {
     size_t bytes = 0;
-    while (next_change < page.changes.size() && rows_left > 0 && bytes < batch_bytes) {
-      Change& change = page.changes[next_change++];
+    for (; next_change < page.changes.size() && rows_left > 0 && bytes < batch_bytes; ++next_change) {
+      const Change& change = page.changes[next_change];
       Row row{static_cast<int64_t>(page.step), change.weight};
-      row.insert(row.end(), std::move_iterator(change.row.begin()), std::move_iterator(change.row.end()));
+      row.insert(row.end(), change.row.begin(), change.row.end());
       TRY(const bool is_wanted, matches(row));
       if (!is_wanted) continue;
       TRY(results.emplace_back(), outputs_of(row));
@@ -54,11 +54,10 @@ struct FeedWork {
 
 class FeedRows final : public RowSource {
  public:
-  FeedRows(Context& context, std::unique_ptr<ChangeFeed> feed, FeedWork work, bool is_costly)
+  FeedRows(Context& context, std::unique_ptr<ChangeFeed> feed, FeedWork work)
       : context_(context),
         feed_(std::move(feed)),
         work_(std::make_shared<FeedWork>(std::move(work))),
-        is_costly_(is_costly),
         ready_(context) {}
 
   Task<SqlResult<Rows>> next(uint64_t rows_max) override {
@@ -75,10 +74,11 @@ class FeedRows final : public RowSource {
       work_->next_change = 0;
     }
     if (work_->page.changes.empty()) co_return SqlStatus();
-    if (is_costly_ || work_->page.changes.size() > small_page_changes_max)
-      CO_TRY_STATUS(co_await compute(context_, [work = work_] { return work->evaluate_some(); }));
-    else
-      CO_TRY_STATUS(work_->evaluate_some());
+    const auto job = [work = work_] { return work->evaluate_some(); };
+    std::optional<SqlStatus> evaluated;
+    if (work_->page.changes.size() <= small_page_changes_max) evaluated = co_await try_on_core(job);
+    if (!evaluated) evaluated = co_await compute(context_, job);
+    CO_TRY_STATUS(std::move(*evaluated));
     for (Row& row : std::exchange(work_->results, {})) CO_TRY_STATUS(ready_.push(std::move(row)));
     co_return SqlStatus();
   }
@@ -86,17 +86,16 @@ class FeedRows final : public RowSource {
   Context& context_;
   std::unique_ptr<ChangeFeed> feed_;  // null once the LIMIT is reached
   std::shared_ptr<FeedWork> work_;
-  bool is_costly_;
   RowQueue ready_;
 };
 
 }  // namespace
 
 Task<SqlResult<std::unique_ptr<RowSource>>> open_feed(Context& context, const Requester& requester,
-                                                      std::shared_ptr<const statement::Follow> follow, bool is_costly) {
+                                                      std::shared_ptr<const statement::Follow> follow) {
   CO_TRY(auto feed, co_await context.database.follow(requester, follow->relation));
   FeedWork work{.follow = follow, .rows_left = follow->limit.value_or(UINT64_MAX)};
-  co_return std::make_unique<FeedRows>(context, std::move(feed), std::move(work), is_costly);
+  co_return std::make_unique<FeedRows>(context, std::move(feed), std::move(work));
 }
 
 }  // namespace asterism::streams::session

@@ -5,8 +5,8 @@
 
 namespace asterism::streams::session {
 
-/// Context and requester must outlive the result. A feed that `is_costly` is never evaluated on the core.
+/// Context and requester must outlive the result.
 Task<SqlResult<std::unique_ptr<RowSource>>> open_feed(Context& context, const Requester& requester,
-                                                      std::shared_ptr<const statement::Follow> follow, bool is_costly);
+                                                      std::shared_ptr<const statement::Follow> follow);
 
 }  // namespace asterism::streams::session

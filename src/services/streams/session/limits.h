@@ -20,6 +20,10 @@ inline constexpr Duration query_wait_max = 30s;
 /// Work within these bounds stays on the core, and waits for no turn.
 inline constexpr size_t small_text_bytes_max = 2 << 10, small_input_bytes_max = 64 << 10;
 inline constexpr uint64_t small_query_bytes_max = 512 << 10, small_query_work_max = 4000;
+/// In the units of a WorkMeter. A computation that passes it on the core starts again on another thread.
+inline constexpr uint64_t core_work_max = 2'000'000;
+/// Other work runs after a computation on the core that took more, so that pipelined statements do not add up.
+inline constexpr uint64_t work_per_turn = core_work_max / 8;
 
 /// Rows go to a client in batches of this size, by memory_of().
 inline constexpr size_t batch_bytes = 128 << 10;

@@ -53,6 +53,10 @@ bool keeps_no_state(const Query& query) {
          });
 }
 
+bool is_about_size(const SqlError& error) {
+  return error.state == sqlstate::out_of_memory || error.state == sqlstate::program_limit_exceeded;
+}
+
 Task<Result<Semaphore::Permit>> take_turn(Semaphore& turns) { co_return co_await turns.acquire(); }
 
 class QueryRows final : public RowSource {
@@ -67,7 +71,7 @@ class QueryRows final : public RowSource {
   }
 
   /// Runs a small query to its end on the core. Any other one waits for its turn, and takes its first pages.
-  Task<SqlStatus> start(bool is_costly) {
+  Task<SqlStatus> start(bool is_large) {
     std::vector<InputPage> pages;
     size_t bytes = 0;
     while (!has_read_all() && bytes <= small_input_bytes_max) {
@@ -75,12 +79,11 @@ class QueryRows final : public RowSource {
       bytes += sizeof(InputPage);
       for (const Change& change : pages.back().page.rows) bytes += memory_of(change.row);
     }
-    if (!is_costly && bytes <= small_input_bytes_max) {
+    if (!is_large && bytes <= small_input_bytes_max) {
       work_ = std::make_shared<QueryWork>(QueryWork{.query = query_});
-      const SqlStatus status = work_->feed(pages, true);
-      if (status) co_return take_rows();
-      const std::string& state = status.error().state;
-      if (state != sqlstate::out_of_memory && state != sqlstate::program_limit_exceeded) co_return status;
+      const std::optional<SqlStatus> fed = co_await try_on_core([&] { return work_->feed(pages, true); });
+      if (fed && fed->has_value()) co_return take_rows();
+      if (fed && !is_about_size(fed->error())) co_return *fed;
     }
     CO_TRY_STATUS(co_await wait_for_turn());
     co_return co_await feed(std::move(pages));
@@ -185,7 +188,7 @@ void order_inputs(const Relations& relations, const Plan& plan, std::vector<Open
 
 Task<SqlResult<std::unique_ptr<RowSource>>> open_query(Context& context, const Requester& requester,
                                                        const WriteBuffer& buffer, std::shared_ptr<const Query> query,
-                                                       bool is_costly) {
+                                                       bool is_large) {
   const Plan& plan = query->plan;
   std::vector<Input> stored;
   for (const Input& input : plan.inputs) {
@@ -215,7 +218,7 @@ Task<SqlResult<std::unique_ptr<RowSource>>> open_query(Context& context, const R
   }
   order_inputs(*context.database.relations(), plan, inputs);
   auto rows = std::make_unique<QueryRows>(context, std::move(query), std::move(inputs));
-  CO_TRY_STATUS(co_await rows->start(is_costly));
+  CO_TRY_STATUS(co_await rows->start(is_large));
   co_return std::move(rows);
 }
 

@@ -7,9 +7,9 @@
 namespace asterism::streams::session {
 
 /// The rows show the changes that are buffered now, and no later ones. The caller checks the permissions. Context and
-/// requester must outlive the result. A query that `is_costly` is never tried on the core.
+/// requester must outlive the result. A query whose plan `is_large` is never tried on the core.
 Task<SqlResult<std::unique_ptr<RowSource>>> open_query(Context& context, const Requester& requester,
                                                        const WriteBuffer& buffer, std::shared_ptr<const Query> query,
-                                                       bool is_costly);
+                                                       bool is_large);
 
 }  // namespace asterism::streams::session

@@ -91,11 +91,10 @@ Task<SqlResult<std::unique_ptr<RowSource>>> Session::open_rows(const Portal& por
   std::vector<std::shared_ptr<const Relation>> views;
   for (const auto& relation : query.uses)
     if (relation->kind == Relation::Kind::view) views.push_back(relation);
-  // The text does not show what a view computes.
-  const bool is_costly = portal.binding->is_costly || !views.empty();
   if (!views.empty()) CO_TRY_STATUS(co_await check_current(std::move(views)));
   std::shared_ptr<const Query> shared(portal.binding, &query);
-  co_return co_await open_query(context_, requester_, transaction().changes, std::move(shared), is_costly);
+  const bool is_large = portal.binding->bytes > small_input_bytes_max;
+  co_return co_await open_query(context_, requester_, transaction().changes, std::move(shared), is_large);
 }
 
 Task<SqlStatus> Session::select(Portal& portal, const statement::Select& select) {
@@ -109,7 +108,7 @@ Task<SqlStatus> Session::select(Portal& portal, const statement::Select& select)
 Task<SqlStatus> Session::follow(Portal& portal, const statement::Follow& follow) {
   CO_TRY_STATUS(check_readable({follow.relation}));
   std::shared_ptr<const statement::Follow> shared(portal.binding, &follow);
-  CO_TRY(portal.rows, co_await open_feed(context_, requester_, std::move(shared), portal.binding->is_costly));
+  CO_TRY(portal.rows, co_await open_feed(context_, requester_, std::move(shared)));
   if (follow.copy) co_return co_await copy_out(portal, *follow.copy, follow.columns);
   portal.tag = "SELECT";
   portal.tag_counts_rows = true;

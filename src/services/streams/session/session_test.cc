@@ -67,13 +67,26 @@ struct User final : Client {
   Bytes copied;
 };
 
+struct CountingCompute final : Compute {
+  explicit CountingCompute(Compute& port) : threads(port) {}
+  void run(Duration cost, std::move_only_function<void()> work, Callback<void> done) override {
+    ++started;
+    threads.run(cost, std::move(work), std::move(done));
+  }
+
+  Compute& threads;
+  size_t started = 0;
+};
+
 class Sessions : public testing::Test {
  protected:
   struct Node final : sim::Process {
     explicit Node(sim::Machine& on)
-        : context{.database = database, .executor = on.executor(), .compute = on.compute(), .random = on.random()},
+        : compute(on.compute()),
+          context{.database = database, .executor = on.executor(), .compute = compute, .random = on.random()},
           tasks(on.executor()) {}
     MemoryDatabase database;
+    CountingCompute compute;
     Context context;
     std::deque<User> users;
     TaskGroup tasks;
@@ -278,6 +291,37 @@ TEST_F(Sessions, AFeedEndsByLimitTimeoutOrCancellation) {
   user(0).session.cancel();
   EXPECT_EQ(wait(), "error 57014");
   EXPECT_EQ(database().open_feeds, 0);
+}
+
+TEST_F(Sessions, TheWorkOfAStatementDecidesWhetherItLeavesTheCore) {
+  run("CREATE TABLE texts (k int, a text, p text, j jsonb); CREATE TABLE blog (answer bool); CREATE VIEW v AS TABLE t");
+  run("INSERT INTO texts VALUES (1, 'a', 'a', '1'), "
+      "(2, repeat('a', 4000), '%' || repeat('a', 2000) || 'b', ('[' || repeat('0,', 1000) || repeat('1,', 1000) || "
+      "'1]')::jsonb)");
+  std::string doubling = "true";
+  for (int i = 0; i < 14; ++i) doubling = fmt::format("({} BETWEEN false AND true)", doubling);
+  struct Case {
+    std::string text, answer;
+    bool leaves_core = true;
+  };
+  const Case cases[] = {
+      {"SELECT count(*) FROM blog", "0", false},
+      {"SELECT repeat('x', k) FROM v WHERE k = 2", "xx", false},
+      {"SELECT a LIKE p FROM texts WHERE k = 1", "t", false},
+      {"SELECT a LIKE p FROM texts ORDER BY k", "t; f"},
+      {"SELECT k, a LIKE p FROM changes(texts) LIMIT 2", "1,t; 2,f"},
+      {"INSERT INTO blog SELECT a LIKE p FROM texts", "INSERT 0 2"},
+      {"INSERT INTO blog VALUES (repeat('a', 4000) LIKE '%' || repeat('a', 2000) || 'b') RETURNING *", "f"},
+      {"SELECT j @> j FROM texts", "t; t"},
+      {"SELECT substring(a, p) FROM texts WHERE k = 1", "a"},
+      {"SELECT ln (1.0) = 0", "t"},
+      {"SELECT " + doubling, "t"},
+  };
+  for (const Case& each : cases) {
+    const size_t before = node().compute.started;
+    EXPECT_EQ(run(each.text), each.answer) << each.text;
+    EXPECT_EQ(node().compute.started > before, each.leaves_core) << each.text;
+  }
 }
 
 TEST_F(Sessions, AComputationStopsWhenItsTaskIsDestroyed) {

@@ -93,6 +93,8 @@ uint32_t Graph::top(op::Top does) {
 
 uint32_t Graph::insert(const Plan& other) {
   ASSERT(!other.operators.empty());
+  // The statement fails at its next check, so a stand-in saves copying a plan that may have megabytes.
+  if (!count_work(memory_of_plan(other) * plan_byte_work)) return values({}, other.operators.back().types);
   std::vector<uint32_t> places;
   for (Operator copy : other.operators) {
     for (uint32_t* source : source_fields(copy)) *source = places[*source];
