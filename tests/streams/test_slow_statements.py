@@ -85,3 +85,20 @@ def test_an_expression_does_not_hold_the_event_loop(node):
             neighbour.execute("SELECT 1")
             waits.append(seconds(node, computes=False) - before)
         assert running.result() == [(0,)] and max(waits) < 0.1
+
+
+def test_a_write_commits_beside_more_slow_reads_than_threads(node):
+    readers = [connect(node) for _ in range(12)]
+    with connect(node) as writer, concurrent.futures.ThreadPoolExecutor(len(readers) + 1) as pool:
+        since = seconds(node)
+        reads = [pool.submit(reader.execute, f"SELECT {LIKE} FROM texts") for reader in readers]
+        try:
+            compute_for(node, 0.3, since)
+            write = pool.submit(writer.execute, "INSERT INTO notes VALUES (1)")
+            wait_until(lambda: write.done() or seconds(node) > since + 3, 120, "the write")
+            assert write.done() and write.result().rowcount == 1 and not any(read.done() for read in reads)
+        finally:
+            for reader in readers:
+                reader.cancel()
+    for reader in readers:
+        reader.close()

@@ -3,7 +3,6 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <list>
 
 #include "engine/runtime/real/impl.h"
@@ -44,12 +43,14 @@ class RealCompute final : public Compute {
     Callback<void> done;
   };
   static constexpr int nice_value = 10;
-  static constexpr unsigned threads_min = 2, threads_max = 8;
+  /// Also with fewer processors: the kernel shares those, so a short computation does not wait for long ones to end.
+  /// SQL's statements leave two of the threads to other work (services/streams/session/limits.h).
+  static constexpr unsigned threads_max = 8;
 
   RealCore::Impl& core_;
   std::list<Computation> computations_;
   std::atomic<bool> ending_{false};
-  ThreadPool pool_{std::clamp(std::thread::hardware_concurrency(), threads_min, threads_max)};  // last: joins first
+  ThreadPool pool_{threads_max};  // last: joins first
 };
 
 }  // namespace

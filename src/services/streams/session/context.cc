@@ -12,7 +12,14 @@ Task<SqlStatus> compute(Context& context, std::move_only_function<SqlStatus()> w
     std::shared_ptr<std::atomic<bool>> is_abandoned;
   } const interest{std::make_shared<std::atomic<bool>>(false)};
 
-  auto job = [is_abandoned = interest.is_abandoned, owned = std::move(work)]() mutable {
+  // The job keeps the permit, because it may occupy its thread for longer than this task lives.
+  struct Thread {
+    std::shared_ptr<Semaphore> all;
+    Semaphore::Permit permit{};
+  } thread{.all = context.threads};
+  thread.permit = co_await thread.all->acquire();
+
+  auto job = [is_abandoned = interest.is_abandoned, kept = std::move(thread), owned = std::move(work)]() mutable {
     const WorkMeter meter(UINT64_MAX, is_abandoned.get());
     return owned();
   };

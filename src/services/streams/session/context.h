@@ -20,6 +20,7 @@ struct Context {
   /// Shared, because a computation keeps its query's turn, and may outlive the context.
   std::shared_ptr<Semaphore> large_queries = std::make_shared<Semaphore>(large_queries_max);
   std::shared_ptr<Semaphore> scans = std::make_shared<Semaphore>(scans_max);
+  std::shared_ptr<Semaphore> threads = std::make_shared<Semaphore>(statement_threads_max);
 };
 
 inline std::unexpected<SqlError> node_lacks_memory() {
@@ -34,8 +35,8 @@ inline SqlStatus hold(MemoryShare::Hold& holder, uint64_t bytes) {
   return {};
 }
 
-/// Runs pure work on another thread. The work owns all that it touches: see run_computation(). Destroying the task
-/// stops the work's WorkMeter.
+/// Runs pure work on another thread, once one of Context::threads is free. The work owns all that it touches: see
+/// run_computation(). Destroying the task stops the work's WorkMeter.
 Task<SqlStatus> compute(Context& context, std::move_only_function<SqlStatus()> work);
 /// Runs pure work on the core. Yields none if the work was stopped at core_work_max.
 Task<std::optional<SqlStatus>> try_on_core(std::move_only_function<SqlStatus()> work);

@@ -14,6 +14,9 @@ inline constexpr uint64_t unchecked_bytes_max = 256 << 10;
 inline constexpr uint64_t large_query_bytes_max = 256 << 20, large_queries_max = 4;
 /// A query that only filters and maps rows, and how many of them a node runs at once.
 inline constexpr uint64_t scan_bytes_max = 64 << 20, scans_max = 32;
+/// The computations of a node's statements that run at once. It is below the number of compute threads
+/// (engine/runtime/real/compute.cc), so that the steps which commit writes always find a thread.
+inline constexpr uint64_t statement_threads_max = 6;
 /// A query fails after waiting so long for its turn.
 inline constexpr Duration query_wait_max = 30s;
 

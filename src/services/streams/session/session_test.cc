@@ -324,6 +324,15 @@ TEST_F(Sessions, TheWorkOfAStatementDecidesWhetherItLeavesTheCore) {
   }
 }
 
+TEST_F(Sessions, StatementsTakeOnlyTheirShareOfTheThreads) {
+  constexpr size_t clients = 3 * statement_threads_max;
+  const size_t before = node().compute.started;
+  for (size_t i = 0; i < clients; ++i) start("SELECT 'a' ~ 'a'", i);
+  simulation.run_for(900us);  // no computation has ended
+  EXPECT_EQ(node().compute.started - before, statement_threads_max);
+  for (size_t i = 0; i < clients; ++i) EXPECT_EQ(wait(i), "t");
+}
+
 TEST_F(Sessions, AComputationStopsWhenItsTaskIsDestroyed) {
   TaskGroup caller(node().context.executor);
   std::vector<bool> goes_on;
