@@ -102,3 +102,18 @@ def test_a_write_commits_beside_more_slow_reads_than_threads(node):
                 reader.cancel()
     for reader in readers:
         reader.close()
+
+
+def test_a_write_that_waits_for_a_slow_view_obeys_its_timeout(node):
+    with connect(node) as slow, connect(node) as hasty, concurrent.futures.ThreadPoolExecutor(1) as pool:
+        slow.execute("CREATE TABLE viewed (a text, p text); CREATE TABLE other (n int)")
+        slow.execute(f"CREATE MATERIALIZED VIEW matches AS SELECT count(*) FROM viewed WHERE {LIKE}")
+        since = seconds(node)
+        step = pool.submit(slow.execute, "INSERT INTO viewed SELECT * FROM texts LIMIT 4")
+        compute_for(node, 0.1, since)
+        hasty.execute("SET statement_timeout = 50")
+        with pytest.raises(psycopg.errors.QueryCanceled):
+            hasty.execute("INSERT INTO other VALUES (1)")
+        assert not step.done() and step.result().rowcount == 4
+        hasty.execute("SET statement_timeout = '1min'; INSERT INTO other VALUES (2)")
+        assert rows(slow, "TABLE other") == [(2,)]

@@ -155,7 +155,7 @@ Task<SqlResult<std::unique_ptr<ChangeFeed>>> ClusterDatabase::follow(const Reque
   co_return change_feed(std::move(rows), opened.cursor, opened.reply.version());
 }
 
-Task<SqlStatus> ClusterDatabase::write(const Requester& requester, std::vector<TableChanges> tables) {
+Task<SqlStatus> ClusterDatabase::write(const Requester& requester, std::vector<TableChanges> tables, Instant start_by) {
   proto::Write write;
   size_t bytes = 0;
   for (TableChanges& table : tables) {
@@ -174,7 +174,7 @@ Task<SqlStatus> ClusterDatabase::write(const Requester& requester, std::vector<T
     co_return sql_error(sqlstate::program_limit_exceeded, "a transaction changes at most {} MiB of rows",
                         write_bytes_max >> 20);
   if (write.tables().empty()) co_return SqlStatus();
-  co_return co_await client_.write(flow_of_tables, std::move(write));
+  co_return co_await client_.write(flow_of_tables, std::move(write), start_by);
 }
 
 Task<SqlResult<std::vector<RelationStatus>>> ClusterDatabase::statuses(const Requester& requester) {

@@ -20,7 +20,7 @@ class ClusterDatabase final : public Database {
   Task<SqlResult<RowReaders>> read(const Requester& requester, std::vector<Input> inputs) override;
   Task<SqlResult<std::unique_ptr<ChangeFeed>>> follow(const Requester& requester,
                                                       std::shared_ptr<const Relation> relation) override;
-  Task<SqlStatus> write(const Requester& requester, std::vector<TableChanges> tables) override;
+  Task<SqlStatus> write(const Requester& requester, std::vector<TableChanges> tables, Instant start_by) override;
   Task<SqlStatus> create(const Requester& requester, statement::Create create) override;
   Task<SqlStatus> drop(const Requester& requester, statement::Drop drop) override;
   Task<SqlStatus> rename(const Requester& requester, statement::Rename rename) override;

@@ -84,9 +84,9 @@ class Database {
   virtual Task<SqlResult<std::unique_ptr<ChangeFeed>>> follow(const Requester& requester,
                                                               std::shared_ptr<const Relation> relation) = 0;
   /// Changes the tables and their views at once, durably. The caller checks NOT NULL. Errors: serialization_failure (a
-  /// removed or expected row is gone), unique_violation, program_limit_exceeded: nothing was done;
-  /// statement_completion_unknown.
-  virtual Task<SqlStatus> write(const Requester& requester, std::vector<TableChanges> tables) = 0;
+  /// removed or expected row is gone), unique_violation, program_limit_exceeded, query_canceled (the commit has not
+  /// begun at `start_by`): nothing was done; statement_completion_unknown.
+  virtual Task<SqlStatus> write(const Requester& requester, std::vector<TableChanges> tables, Instant start_by) = 0;
 
   /// For a materialized view it completes when that is filled.
   virtual Task<SqlStatus> create(const Requester& requester, statement::Create create) = 0;

@@ -17,6 +17,13 @@ SqlResult<proto::Reply> read_reply(BytesView answer) {
   return reply;
 }
 
+/// To be appended to an encoded request: Protocol Buffers merges concatenated messages.
+Buffer start_limit_field(Duration limit) {
+  proto::Request request;
+  request.set_start_within_us(static_cast<uint64_t>(limit / 1us));
+  return Buffer(request.SerializeAsString());
+}
+
 }  // namespace
 
 FlowClient::Cursor::~Cursor() {
@@ -53,7 +60,8 @@ Task<SqlResult<proto::Reply>> FlowClient::Cursor::follow() {
   return call(std::move(request));
 }
 
-Task<SqlResult<FlowClient::Answer>> FlowClient::call_leader(uint32_t flow, proto::Request request, Duration limit) {
+Task<SqlResult<FlowClient::Answer>> FlowClient::call_leader(uint32_t flow, proto::Request request, Duration limit,
+                                                            Instant start_by) {
   const ServiceContext& context = flows_.context;
   const bool writes = request.has_write();
   request.set_flow(flow);
@@ -64,19 +72,27 @@ Task<SqlResult<FlowClient::Answer>> FlowClient::call_leader(uint32_t flow, proto
   while (!flows_.groups.id(flow) && context.executor.now() < until) co_await sleep_for(leader_poll);
   if (!flows_.groups.id(flow)) co_return sql_error(sqlstate::cannot_connect_now, "flow {} is not known here", flow);
   NodeId asked;
-  bool may_have_arrived = false;
+  bool may_have_arrived = false, is_late = false;
   // A request waits long for its answer, so it goes to no replica but the leader, whichever the client would try.
   const auto attempt = [&](NodeId) -> Task<Result<Bytes>> {
+    Buffers sent = payload;
+    // Once a leader may have taken the write, only its outcome can answer the client.
+    if (start_by != Instant::never() && !may_have_arrived) {
+      is_late = context.executor.now() >= start_by;
+      if (is_late) co_return Bytes();  // an error would be retried
+      sent.push_back(start_limit_field(start_by - context.executor.now()));
+    }
     asked = flows_.leader(flow);
     if (!asked) co_return fail(ErrorCode::unavailable, "no majority of its replicas is up");
     const Instant deadline = context.executor.now() + (writes ? write_answer_limit : std::min(limit, answer_limit));
-    Result<Bytes> answer =
-        co_await context.member.rpc.call_shared(asked, flow_leader_rpc, payload, deadline, RpcPriority::request);
+    Result<Bytes> answer = co_await context.member.rpc.call_shared(asked, flow_leader_rpc, std::move(sent), deadline,
+                                                                   RpcPriority::request);
     may_have_arrived |= !answer && may_have_happened(answer.error());
     co_return answer;
   };
   const Result<Bytes> answer =
       co_await context.member.group_client().call_leader(flows_.groups.id(flow), attempt, until);
+  if (is_late) co_return std::unexpected(write_timed_out());
   if (!answer && writes && may_have_arrived)
     co_return sql_error(sqlstate::statement_completion_unknown, "the write may or may not take effect: {}",
                         answer.error().message);
@@ -102,7 +118,7 @@ Task<SqlResult<proto::Reply>> FlowClient::report(uint32_t flow, proto::Request::
   co_return std::move(answer.reply);
 }
 
-Task<SqlStatus> FlowClient::write(uint32_t flow, proto::Write write) {
+Task<SqlStatus> FlowClient::write(uint32_t flow, proto::Write write, Instant start_by) {
   struct Pending {
     ~Pending() { all.erase(sequence); }
     std::set<uint64_t>& all;
@@ -114,7 +130,7 @@ Task<SqlStatus> FlowClient::write(uint32_t flow, proto::Write write) {
   write.set_first_pending(*pending_writes_.begin());
   proto::Request request;
   *request.mutable_write() = std::move(write);
-  CO_TRY_STATUS(co_await call_leader(flow, std::move(request), patience));
+  CO_TRY_STATUS(co_await call_leader(flow, std::move(request), patience, start_by));
   co_return SqlStatus();
 }
 

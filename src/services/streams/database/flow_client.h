@@ -43,15 +43,17 @@ class FlowClient {
 
   Task<SqlResult<Opened>> open(uint32_t flow, proto::Request::Open open);
   Task<SqlResult<proto::Reply>> report(uint32_t flow, proto::Request::Report report, Duration limit = patience);
-  /// It takes effect once, however often it is sent. Errors also: statement_completion_unknown.
-  Task<SqlStatus> write(uint32_t flow, proto::Write write);
+  /// It takes effect once, however often it is sent. Errors also: statement_completion_unknown; query_canceled, if it
+  /// is certain that no step has taken it at `start_by`.
+  Task<SqlStatus> write(uint32_t flow, proto::Write write, Instant start_by = Instant::never());
 
  private:
   struct Answer {
     NodeId node;
     proto::Reply reply;
   };
-  Task<SqlResult<Answer>> call_leader(uint32_t flow, proto::Request request, Duration limit);
+  Task<SqlResult<Answer>> call_leader(uint32_t flow, proto::Request request, Duration limit,
+                                      Instant start_by = Instant::never());
 
   Flows& flows_;
   const uint64_t process_;

@@ -8,8 +8,12 @@
 #include "front/service/service.h"
 #include "services/streams/catalog/section.h"
 #include "services/streams/flow/machine.h"
+#include "services/streams/types/error.h"
 
 namespace asterism::streams {
+
+/// For a write whose statement_timeout has passed before a step took it.
+inline SqlError write_timed_out() { return {sqlstate::query_canceled, "canceling statement due to statement timeout"}; }
 
 inline constexpr RpcMethod flow_groups_rpc = 1000, flow_leader_rpc = 1001;
 

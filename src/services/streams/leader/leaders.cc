@@ -15,6 +15,12 @@ proto::Reply refusal_for(const SqlError& error) {
   return reply;
 }
 
+Instant start_limit_of(const proto::Request& request, Instant now) {
+  constexpr uint64_t start_within_us_max = 3'600'000'000;  // no node waits so long for the answer
+  if (!request.has_start_within_us() || request.start_within_us() > start_within_us_max) return Instant::never();
+  return now + static_cast<int64_t>(request.start_within_us()) * 1us;
+}
+
 std::unexpected<Error> led_elsewhere() { return fail(ErrorCode::not_leader, "the flow is led elsewhere"); }
 
 }  // namespace
@@ -87,7 +93,8 @@ Task<Result<proto::Reply>> FlowLeaders::answer(proto::Request& request, Instant 
       if (!is_running_ || !flows_.groups.is_leader(flow)) co_return led_elsewhere();
       wake(flow);
       auto write = std::make_shared<const proto::Write>(std::move(*request.mutable_write()));
-      CO_TRY(const SqlStatus outcome, co_await runners_.at(flow).write(std::move(write)));
+      const Instant start_by = start_limit_of(request, flows_.context.executor.now());
+      CO_TRY(const SqlStatus outcome, co_await runners_.at(flow).write(std::move(write), start_by));
       co_return outcome ? reply : refusal_for(outcome.error());
     }
     case proto::Request::kReport:

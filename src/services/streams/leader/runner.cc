@@ -25,6 +25,7 @@ FlowRunner::FlowRunner(Flows& flows, Cursors& cursors, uint32_t flow)
       cursors_(cursors),
       flow_(flow),
       retry_pauses_(step_retry, recheck),
+      next_late_write_(flows.context.executor),
       tasks_(flows.context.executor) {
   tasks_.spawn(run());
 }
@@ -78,8 +79,10 @@ Task<SqlStatus> FlowRunner::advance() {
   const SqlStatus read = co_await take_step(false);
   if (writes_.empty()) co_return read;
   is_woken_ = true;  // the step may leave some of them, or not come about
-  CO_TRY_STATUS(co_await take_step(true));
-  co_return read;
+  const SqlStatus written = co_await take_step(true);
+  writes_in_step_ = 0;
+  refuse_late_writes();
+  co_return written ? read : written;
 }
 
 bool FlowRunner::has_source_work(const StepOrder& order) const {
@@ -125,7 +128,9 @@ Task<SqlStatus> FlowRunner::take_step(bool takes_writes) {
   CO_TRY(order.progress, read_progress(flows_.replica(flow_)->state()));
   order.lacks_disk = lacks_disk_ = flows_.room.is_lacking();
   if (takes_writes) {
-    for (size_t i = 0; i < std::min(writes_.size(), step_writes_max); ++i) order.writes.push_back(writes_[i].write);
+    if (writes_.empty()) co_return SqlStatus();  // they were refused meanwhile
+    writes_in_step_ = std::min(writes_.size(), step_writes_max);
+    for (size_t i = 0; i < writes_in_step_; ++i) order.writes.push_back(writes_[i].write);
   } else {
     tenure_->sinks.start(*order.schema, order.progress);
     if (!lacks_disk_) order.news = co_await tenure_->sources.read(*order.schema, order.progress);
@@ -185,15 +190,33 @@ void FlowRunner::answer_writes(std::vector<SqlStatus> outcomes, const Status& co
       waiting.outcome.send(fail(ErrorCode::closed, "{}", committed.error().message));
     write_bytes_ -= waiting.write->ByteSizeLong();
     writes_.pop_front();
+    --writes_in_step_;
   }
 }
 
-Task<Result<SqlStatus>> FlowRunner::write(std::shared_ptr<const proto::Write> write) {
+void FlowRunner::refuse_late_writes() {
+  const Instant now = tasks_.executor().now();
+  Instant next = Instant::never();
+  for (auto waiting = writes_.begin() + static_cast<ptrdiff_t>(writes_in_step_); waiting != writes_.end();) {
+    if (waiting->start_by > now) {
+      next = std::min(next, waiting->start_by);
+      ++waiting;
+      continue;
+    }
+    waiting->outcome.send(Result<SqlStatus>(std::in_place, std::unexpected(write_timed_out())));
+    write_bytes_ -= waiting->write->ByteSizeLong();
+    waiting = writes_.erase(waiting);
+  }
+  if (next != Instant::never()) next_late_write_.arm(next, [this] { refuse_late_writes(); });
+}
+
+Task<Result<SqlStatus>> FlowRunner::write(std::shared_ptr<const proto::Write> write, Instant start_by) {
   const size_t bytes = write->ByteSizeLong();
   if (write_bytes_ + bytes > waiting_write_bytes_max) co_return fail(ErrorCode::overloaded, "too many writes wait");
   write_bytes_ += bytes;
   OneShot<SqlStatus> outcome;
-  writes_.push_back({.write = std::move(write), .outcome = outcome.sender()});
+  writes_.push_back({.write = std::move(write), .start_by = start_by, .outcome = outcome.sender()});
+  if (start_by != Instant::never()) refuse_late_writes();
   wake();
   co_return co_await outcome.receive();
 }

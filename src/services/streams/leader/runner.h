@@ -19,8 +19,9 @@ class FlowRunner {
 
   /// The replica or the metadata has changed.
   void wake();
-  /// Errors: not_leader, overloaded (nothing was done); closed (it may take effect).
-  Task<Result<SqlStatus>> write(std::shared_ptr<const proto::Write> write);
+  /// The write is refused if no step has taken it at `start_by`. Errors: not_leader, overloaded (nothing was done);
+  /// closed (it may take effect).
+  Task<Result<SqlStatus>> write(std::shared_ptr<const proto::Write> write, Instant start_by);
   /// Why the view does not advance, or does not write its output. Empty if nothing is known.
   std::string problem(const Entry& view) const;
   uint64_t steps() const { return steps_; }
@@ -28,6 +29,7 @@ class FlowRunner {
  private:
   struct WaitingWrite {
     std::shared_ptr<const proto::Write> write;
+    Instant start_by;
     OneShot<SqlStatus>::Sender outcome;
   };
   /// What exists only while this node leads.
@@ -47,6 +49,7 @@ class FlowRunner {
   Task<SqlStatus> take_step(bool takes_writes);
   bool has_source_work(const StepOrder& order) const;
   void answer_writes(std::vector<SqlStatus> outcomes, const Status& committed);
+  void refuse_late_writes();
   Task<Status> commit(proto::Command::Step step, std::vector<Bytes> parts);
 
   Flows& flows_;
@@ -55,6 +58,7 @@ class FlowRunner {
   bool is_woken_ = true;
   WaitQueue woken_;
   std::deque<WaitingWrite> writes_;
+  size_t writes_in_step_ = 0;  // the first ones of writes_, which the running step may commit
   size_t write_bytes_ = 0;
   size_t wave_rows_ = wave_rows_max;
   bool lacks_disk_ = false;
@@ -62,6 +66,7 @@ class FlowRunner {
   uint64_t steps_ = 0;
   std::string problem_;
   std::optional<Tenure> tenure_;
+  Timer next_late_write_;
   TaskGroup tasks_;
 };
 

@@ -83,8 +83,10 @@ Task<SqlStatus> Session::supervise(Task<SqlStatus> work) {
   is_committing_ = false;
   running_.reset();
   Timer timeout(context_.executor), recheck(context_.executor);
-  if (const Duration limit = settings_.statement_timeout(); limit > 0s)
-    timeout.arm(context_.executor.now() + limit, [this] { interrupt("statement timeout"); });
+  if (const Duration limit = settings_.statement_timeout(); limit > 0s) {
+    deadline_ = context_.executor.now() + limit;
+    timeout.arm(deadline_, [this] { interrupt("statement timeout"); });
+  }
   Wake ended(supervisor_);
   Task<SqlStatus> running = std::move(work);
   running.start(context_.executor, ended);
@@ -94,6 +96,7 @@ Task<SqlStatus> Session::supervise(Task<SqlStatus> work) {
     co_await supervisor_.wait();
     if (!running.done() && !running_.expired()) permitted = check_still_permitted(running_.lock()->statement);
   }
+  deadline_ = Instant::never();
   if (running.done()) co_return running.take();
   CO_TRY_STATUS(permitted);
   co_return sql_error(sqlstate::query_canceled, "canceling statement due to {}", interruption_);

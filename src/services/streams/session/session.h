@@ -115,6 +115,7 @@ class Session {
   std::map<std::string, std::shared_ptr<Portal>> portals_;
 
   // Of the task that supervise() runs.
+  Instant deadline_ = Instant::never();   // by statement_timeout
   std::string_view interruption_;         // its cause; empty if there is none
   bool is_committing_ = false;            // its changes may have taken effect, so it runs to its end
   std::weak_ptr<const Binding> running_;  // its statement, once that is bound

@@ -39,7 +39,7 @@ class MemoryDatabase final : public Database {
     co_return std::make_unique<Feed>(*this, std::move(relation));
   }
 
-  Task<SqlStatus> write(const Requester&, std::vector<TableChanges> tables) override {
+  Task<SqlStatus> write(const Requester&, std::vector<TableChanges> tables, Instant) override {
     ++writes;
     if (write_time > 0s) co_await sleep_for(write_time);
     for (const TableChanges& each : tables) CO_TRY_STATUS(find(each.table->id));

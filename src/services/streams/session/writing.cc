@@ -143,12 +143,12 @@ Task<SqlStatus> Session::copy_in(Portal& portal, const statement::CopyIn& copy) 
   co_return co_await writer.check_keys(requester_, transaction().lookups_left);
 }
 
-/// Writes the transaction's changes. The statement cannot be interrupted from then on, unless that fails.
+/// Writes the transaction's changes. From then on only the database can end the statement, unless the write fails.
 Task<SqlStatus> Session::write_changes() {
   if (transaction().changes.empty()) co_return SqlStatus();
   std::vector<TableChanges> tables = co_await transaction().changes.collect();
   is_committing_ = true;
-  const SqlStatus written = co_await context_.database.write(requester_, std::move(tables));
+  const SqlStatus written = co_await context_.database.write(requester_, std::move(tables), deadline_);
   if (!written) {
     is_committing_ = false;
     supervisor_.wake_all();
