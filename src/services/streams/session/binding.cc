@@ -4,6 +4,7 @@
 
 #include "services/streams/session/catalog_queries.h"
 #include "services/streams/session/system_relations.h"
+#include "services/streams/types/work_meter.h"
 
 namespace asterism::streams::session {
 
@@ -59,6 +60,11 @@ Task<SqlResult<std::shared_ptr<Binding>>> bind_once(Context& context, const Bind
 
 }  // namespace
 
+Script::~Script() {
+  if (held.bytes() > freed_on_core_bytes_max)
+    release_off_core(context, std::make_shared<decltype(statements)>(std::move(statements)));
+}
+
 Task<SqlResult<std::shared_ptr<const Script>>> parse_script(Context& context, std::string text) {
   auto script = std::make_shared<Script>(context);
   CO_TRY_STATUS(hold(script->held, sizeof(Script) + text.size() * syntax_bytes_per_byte));
@@ -69,7 +75,9 @@ Task<SqlResult<std::shared_ptr<const Script>>> parse_script(Context& context, st
 
   const auto statements = std::make_shared<std::vector<std::shared_ptr<const Syntax>>>();
   auto job = [statements, sql = script->text]() -> SqlStatus {
-    TRY(*statements, parse_sql(sql));
+    TRY(auto trees, parse_sql(sql));
+    TRY_STATUS(spend_work(0));  // a tree that nobody awaits is freed here, and not on the core
+    *statements = std::move(trees);
     return {};
   };
   SqlStatus parsed;
@@ -95,6 +103,12 @@ Task<SqlResult<std::shared_ptr<const Binding>>> bind_statement(Context& context,
   }
   if (!bound) co_return located_in(script, bound.error());
   co_return std::move(*bound);
+}
+
+void release_binding(const Script& script, std::shared_ptr<const Binding> binding) {
+  // A binding shares its script's syntax tree.
+  if (binding->bytes + script.held.bytes() > freed_on_core_bytes_max)
+    release_off_core(script.context, std::move(binding));
 }
 
 }  // namespace asterism::streams::session

@@ -9,8 +9,10 @@ namespace asterism::streams::session {
 
 /// A client's text, and its statements.
 struct Script {
-  explicit Script(Context& context) : held(&context.memory) {}
+  explicit Script(Context& owner) : context(owner), held(&owner.memory) {}
+  ~Script();
 
+  Context& context;
   std::string text;
   std::vector<std::shared_ptr<const Syntax>> statements;
   bool is_translated = false;  // the statements are those of translate_catalog_query()
@@ -34,5 +36,7 @@ struct Binding {
 
 /// Fills in the statement. After an error it brings the node's relations up to date, and binds again if they changed.
 Task<SqlResult<std::shared_ptr<const Binding>>> bind_statement(Context& context, const Script& script, Binding binding);
+/// Drops the reference to a binding of the script, on another thread if it may be the last one to much memory.
+void release_binding(const Script& script, std::shared_ptr<const Binding> binding);
 
 }  // namespace asterism::streams::session

@@ -40,4 +40,8 @@ Task<std::optional<SqlStatus>> try_on_core(std::move_only_function<SqlStatus()> 
   co_return status;
 }
 
+void release_off_core(Context& context, std::shared_ptr<const void> data) {
+  context.compute.run(0s, [owned = std::move(data)]() mutable { owned.reset(); }, [](const Status&) {});
+}
+
 }  // namespace asterism::streams::session

@@ -40,5 +40,8 @@ inline SqlStatus hold(MemoryShare::Hold& holder, uint64_t bytes) {
 Task<SqlStatus> compute(Context& context, std::move_only_function<SqlStatus()> work);
 /// Runs pure work on the core. Yields none if the work was stopped at core_work_max.
 Task<std::optional<SqlStatus>> try_on_core(std::move_only_function<SqlStatus()> work);
+/// Drops the reference on another thread, because freeing millions of objects would hold the core. The data must be
+/// pure, as that of a computation.
+void release_off_core(Context& context, std::shared_ptr<const void> data);
 
 }  // namespace asterism::streams::session

@@ -27,6 +27,8 @@ inline constexpr uint64_t small_query_bytes_max = 512 << 10, small_query_work_ma
 inline constexpr uint64_t core_work_max = 2'000'000;
 /// Other work runs after a computation on the core that took more, so that pipelined statements do not add up.
 inline constexpr uint64_t work_per_turn = core_work_max / 8;
+/// A plan or a syntax tree of more is freed on another thread.
+inline constexpr uint64_t freed_on_core_bytes_max = 1 << 20;
 
 /// Rows go to a client in batches of this size, by memory_of().
 inline constexpr size_t batch_bytes = 128 << 10;

@@ -26,6 +26,10 @@ struct Portal {
     done,
   };
   explicit Portal(Context& context) : held(&context.memory) {}
+  ~Portal() {
+    rows.reset();  // they refer to the binding
+    if (binding != nullptr) release_binding(*script, std::move(binding));
+  }
 
   bool is_write() const { return std::holds_alternative<statement::Write>(binding->statement); }
   bool is_feed() const { return rows != nullptr && rows->is_feed(); }

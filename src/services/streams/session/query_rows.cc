@@ -43,6 +43,11 @@ struct QueryWork {
     is_finished = are_last || answer->is_complete();
     return is_finished ? answer->finish() : SqlStatus();
   }
+
+  void drop_rows() {
+    answer.reset();
+    query.reset();
+  }
 };
 
 bool keeps_no_state(const Query& query) {
@@ -67,7 +72,7 @@ class QueryRows final : public RowSource {
   /// Freeing the millions of rows of an unfinished query would hold the core. A running computation frees them itself.
   ~QueryRows() override {
     if (work_.use_count() != 1 || !work_->turn || !work_->answer) return;
-    context_.compute.run(0s, [work = std::move(work_)] { work->answer.reset(); }, [](const Status&) {});
+    context_.compute.run(0s, [work = std::move(work_)] { work->drop_rows(); }, [](const Status&) {});
   }
 
   /// Runs a small query to its end on the core. Any other one waits for its turn, and takes its first pages.
@@ -134,7 +139,7 @@ class QueryRows final : public RowSource {
     auto job = [work = work_, owned = std::move(pages), are_last = has_read_all()]() mutable {
       // The pages, and the rows of a query that has failed or was stopped, are freed here and not on the core.
       const SqlStatus fed = work->feed(std::exchange(owned, {}), are_last);
-      if (!fed || !count_work(0)) work->answer.reset();
+      if (!fed || !count_work(0)) work->drop_rows();
       return fed;
     };
     CO_TRY_STATUS(co_await compute(context_, std::move(job)));

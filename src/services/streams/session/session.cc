@@ -192,7 +192,7 @@ Task<SqlStatus> Session::prepare(std::string name, std::string text, std::vector
     co_return sql_error(sqlstate::syntax_error, "cannot insert multiple commands into a prepared statement");
   if (script.takes_oids) parameter_oids = {oid_array_oid};
   CO_TRY(Parameters declared, declared_parameters(parameter_oids));
-  CO_TRY(const auto binding, co_await bind(script, script.statements[0], std::move(declared)));
+  CO_TRY(auto binding, co_await bind(script, script.statements[0], std::move(declared)));
 
   prepared->parameters = binding->parameters;
   prepared->columns = columns_of(binding->statement);
@@ -202,6 +202,7 @@ Task<SqlStatus> Session::prepare(std::string name, std::string text, std::vector
     const uint32_t oid = oid_of(binding->parameters.types[i]);
     parameter_oids[i] = binding->parameters.is_array[i] ? array_oid_of(oid) : oid;
   }
+  release_binding(script, std::move(binding));
   CO_TRY_STATUS(hold(prepared->held, parameter_oids.size() * sizeof(uint64_t) + memory_of_columns(prepared->columns)));
   prepared->parameter_oids = std::move(parameter_oids);
   statements_[name] = std::move(prepared);

@@ -324,6 +324,21 @@ TEST_F(Sessions, TheWorkOfAStatementDecidesWhetherItLeavesTheCore) {
   }
 }
 
+TEST_F(Sessions, ALargePlanIsFreedOffTheCore) {
+  std::weak_ptr<const Binding> plan;
+  bool outlived_portal = false;
+  const auto open_and_close = [&]() -> Task<void> {
+    Session& session = user(0).session;
+    EXPECT_TRUE(co_await session.prepare("", "SELECT * FROM generate_series(1, 50000)", {}));
+    EXPECT_TRUE(co_await session.open_portal("", session.find_statement("").value(), {}));
+    plan = session.find_portal("").value()->binding;
+    session.close_portal("");
+    outlived_portal = !plan.expired();
+  };
+  node().tasks.spawn(open_and_close());
+  EXPECT_TRUE(simulation.run_until([&] { return outlived_portal && plan.expired(); }, 10s));
+}
+
 TEST_F(Sessions, StatementsTakeOnlyTheirShareOfTheThreads) {
   constexpr size_t clients = 3 * statement_threads_max;
   const size_t before = node().compute.started;
