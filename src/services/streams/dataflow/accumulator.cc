@@ -65,7 +65,7 @@ class ExtremeAccumulator final : public Accumulator {
     for (size_t index = 0; index < arguments.size(); ++index) {
       scratch_.front() = *arguments[index].value;
       append_row(scratch_, changes[index].bytes);
-      TRY_STATUS(spend_work(value_work + changes[index].bytes.size()));
+      TRY_STATUS(charge_work(value_work + changes[index].bytes.size()));
       orient(changes[index].bytes);
       changes[index].weight = arguments[index].weight;
     }

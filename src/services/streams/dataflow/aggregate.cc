@@ -134,7 +134,7 @@ class AggregateStep {
   }
 
   SqlStatus accumulate(size_t index, const KeyGroup& group, const Bytes& entry) {
-    TRY_STATUS(spend_work(group.changes.size() * row_work));
+    TRY_STATUS(charge_work(group.changes.size() * row_work));
     const AggregateCall& call = aggregate_.calls[index];
     const WeightedValues arguments = arguments_of(call, group);
     if (arguments.empty()) return {};

@@ -133,7 +133,7 @@ SqlStatus Answer::sort_in(const Change& change, std::span<const SortKey> order, 
   const size_t order_bytes = key.size();
   append_row(change.row, key);
   const size_t bytes = map_node_bytes + key.size();
-  TRY_STATUS(spend_work(bytes));
+  TRY_STATUS(charge_work(bytes));
   const auto [found, is_new] = rows.try_emplace(std::move(key), Copies{.order_bytes = order_bytes});
   if (is_new) result_bytes_ += bytes;
   TRY(found->second.count, add_weights(found->second.count, change.weight));

@@ -13,7 +13,7 @@ SqlResult<WeightedValues> DistinctValues::changes_for(const WeightedValues& argu
   for (const WeightedValue& argument : arguments) {
     Bytes entry(place_.prefix);
     append_key(*argument.value, entry);
-    TRY_STATUS(spend_work(row_work + entry.size()));
+    TRY_STATUS(charge_work(row_work + entry.size()));
     by_entry[std::move(entry)].push_back(argument);
   }
   const bool keeps_spellings = has_spellings(type_) && kind_ != op::Aggregate::Call::Kind::count;

@@ -41,7 +41,7 @@ class JoinStep {
     TRY_STATUS(keep_if_small(JoinEntry::left_row, rights.size()));
     boost::unordered_flat_map<BytesView, const KeyGroup*> pending_rights;
     for (const KeyGroup& right : rights) {
-      TRY_STATUS(spend_work(row_work));
+      TRY_STATUS(charge_work(row_work));
       if (!has_null_key(right, join_.right_keys)) pending_rights.emplace(right.key, &right);
     }
 
@@ -108,7 +108,7 @@ class JoinStep {
     for (const Change* change : changes) {
       prepared.push_back({.bytes = {}, .row = &change->row, .weight = change->weight});
       if (is_stored) codec.append(change->row, prepared.back().bytes);
-      TRY_STATUS(spend_work(row_work + prepared.back().bytes.size()));
+      TRY_STATUS(charge_work(row_work + prepared.back().bytes.size()));
     }
     if (is_stored) TRY_STATUS(sort_and_merge(prepared));
     return prepared;

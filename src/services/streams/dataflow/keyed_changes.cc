@@ -15,7 +15,7 @@ SqlStatus sort_by_bytes(std::span<EncodedChange> changes) {
   constexpr size_t sorted_at_once_max = 16 << 10;
   if (changes.size() <= sorted_at_once_max) {
     std::ranges::sort(changes, {}, &EncodedChange::bytes);
-    return spend_work(changes.size() * row_work);
+    return charge_work(changes.size() * row_work);
   }
   const size_t half = changes.size() / 2;
   TRY_STATUS(sort_by_bytes(changes.first(half)));
@@ -25,7 +25,7 @@ SqlStatus sort_by_bytes(std::span<EncodedChange> changes) {
   std::ranges::move(changes.first(half), std::back_inserter(lefts));
   size_t merged = 0, right = half;
   for (EncodedChange& left : lefts) {
-    TRY_STATUS(spend_work(row_work));
+    TRY_STATUS(charge_work(row_work));
     while (right < changes.size() && changes[right].bytes < left.bytes) changes[merged++] = std::move(changes[right++]);
     changes[merged++] = std::move(left);
   }
@@ -42,7 +42,7 @@ SqlResult<std::vector<KeyGroup>> group_by_key(std::span<const Change> changes, s
     if (change.weight == 0) continue;
     key.clear();
     for (const uint32_t column : columns) append_key(change.row[column], key);
-    TRY_STATUS(spend_work(row_work + key.size()));
+    TRY_STATUS(charge_work(row_work + key.size()));
     const auto [found, is_new] = places.try_emplace(key, groups.size());
     if (is_new) groups.push_back({.key = key});
     groups[found->second].changes.push_back(&change);

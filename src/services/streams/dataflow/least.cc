@@ -49,7 +49,7 @@ SqlStatus Least::apply_retractable(std::vector<EncodedChange> changes, const Pla
   const bool has_others = total_ > copies_;
   int64_t added = 0;
   for (const EncodedChange& change : changes) {
-    TRY_STATUS(spend_work(row_work));
+    TRY_STATUS(charge_work(row_work));
     StringCopies& copies = touched[change.bytes];
     if (has_others && change.bytes > bytes_) {
       TRY(copies.stored, place.state.get_count(Bytes(place.prefix).append(change.bytes)));

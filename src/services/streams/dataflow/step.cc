@@ -93,7 +93,7 @@ SqlError too_many_bytes(uint64_t bytes_max) {
 
 SqlStatus StepBudget::work(uint64_t rows) {
   work_ += rows;
-  if (work_ <= limits_.work_max) return spend_work(rows * row_work);
+  if (work_ <= limits_.work_max) return charge_work(rows * row_work);
   return sql_error(sqlstate::program_limit_exceeded, "one step of the query reads or joins more than {} rows",
                    limits_.work_max);
 }
@@ -101,7 +101,7 @@ SqlStatus StepBudget::work(uint64_t rows) {
 SqlStatus StepBudget::hold(uint64_t bytes) {
   bytes_ += bytes;
   if (bytes_ > limits_.bytes_max) return std::unexpected(too_many_bytes(limits_.bytes_max));
-  return spend_work(bytes);
+  return charge_work(bytes);
 }
 
 OperatorState::OperatorState(OrderedMap& map, StepBudget& budget, Options options)
@@ -110,7 +110,7 @@ OperatorState::OperatorState(OrderedMap& map, StepBudget& budget, Options option
 }
 
 SqlResult<std::optional<Bytes>> OperatorState::get(BytesView key) const {
-  TRY_STATUS(spend_work(row_work));
+  TRY_STATUS(charge_work(row_work));
   if (options_.is_empty) return std::nullopt;
   TRY(std::optional<Bytes> value, map_.get(key));
   return value;

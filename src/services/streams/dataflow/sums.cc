@@ -32,7 +32,7 @@ class DecimalSum final : public Accumulator {
         TRY(count, add_weights(count, argument.weight));
       }
       if (number.is_nan()) continue;
-      TRY_STATUS(spend_work(value_work + sum_.heap_bytes() * byte_work));
+      TRY_STATUS(charge_work(value_work + sum_.heap_bytes() * byte_work));
       const Numeric term = number * Numeric(argument.weight);
       sum_ = sum_ + term;
       if (needs_squares(kind_)) squares_ = squares_ + term * number;
@@ -145,7 +145,7 @@ class FloatSum final : public Accumulator {
         TRY(count, add_weights(count, argument.weight));
         continue;
       }
-      TRY_STATUS(spend_work(row_work));
+      TRY_STATUS(charge_work(row_work));
       const BinaryFraction exact(number);
       sum_.add(exact, argument.weight);
       if (needs_squares(kind_)) squares_.add(exact * exact, argument.weight);

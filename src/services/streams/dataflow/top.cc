@@ -93,7 +93,7 @@ class TopStep {
   SqlStatus replace_first(const KeyGroup& partition) {
     const Row* first = sample_;
     for (const Change* change : std::span(partition.changes).subspan(1)) {
-      TRY_STATUS(spend_work(row_work));
+      TRY_STATUS(charge_work(row_work));
       if (precedes(change->row, *first)) first = &change->row;
     }
     TRY(const std::optional<Bytes> stored, step_.state.get(prefix_));
@@ -129,7 +129,7 @@ class TopStep {
     for (const Change* change : partition.changes) {
       changes.push_back({.bytes = order_keys_of(change->row), .row = &change->row, .weight = change->weight});
       codec_.append(change->row, changes.back().bytes);
-      TRY_STATUS(spend_work(row_work + changes.back().bytes.size()));
+      TRY_STATUS(charge_work(row_work + changes.back().bytes.size()));
     }
     TRY_STATUS(sort_and_merge(changes));
     if (changes.empty()) return {};

@@ -20,7 +20,7 @@ SqlResult<bool> is_like(std::string_view text, std::string_view pattern) {
   };
   std::optional<Retry> retry;
   for (size_t steps = 0; steps < like_steps_max; ++steps) {
-    if ((steps + 1) % like_batch_steps == 0) TRY_STATUS(spend_work(like_batch_steps * like_step_work));
+    if ((steps + 1) % like_batch_steps == 0) TRY_STATUS(charge_work(like_batch_steps * like_step_work));
     if (pattern.starts_with('%')) {
       pattern.remove_prefix(1);
       if (pattern.empty()) return true;

@@ -98,13 +98,13 @@ SqlStatus check_power(int base_sign, int exponent_sign, bool is_exponent_whole) 
 }
 
 SqlResult<Numeric> exponential(const Numeric& exponent) {
-  TRY_STATUS(spend_work(long_call_work));
+  TRY_STATUS(charge_work(long_call_work));
   if (exponent.is_nan()) return exponent;
   return rounded_exp(exponent, result_scale(exp_weight(exponent), exponent.scale()));
 }
 
 SqlResult<Numeric> natural_logarithm(const Numeric& number) {
-  TRY_STATUS(spend_work(long_call_work));
+  TRY_STATUS(charge_work(long_call_work));
   if (number.is_nan()) return number;
   TRY_STATUS(check_logarithm(number.sign()));
   const int scale = result_scale(ln_weight(number), number.scale());
@@ -112,7 +112,7 @@ SqlResult<Numeric> natural_logarithm(const Numeric& number) {
 }
 
 SqlResult<Numeric> logarithm(const Numeric& base, const Numeric& number) {
-  TRY_STATUS(spend_work(long_call_work));
+  TRY_STATUS(charge_work(long_call_work));
   if (base.is_nan() || number.is_nan()) return Numeric::nan();
   TRY_STATUS(check_logarithm(base.sign()));
   TRY_STATUS(check_logarithm(number.sign()));
@@ -125,7 +125,7 @@ SqlResult<Numeric> logarithm(const Numeric& base, const Numeric& number) {
 }
 
 SqlResult<Numeric> power(const Numeric& base, const Numeric& exponent) {
-  TRY_STATUS(spend_work(long_call_work));
+  TRY_STATUS(charge_work(long_call_work));
   if (base.is_nan()) return exponent.sign() == 0 && !exponent.is_nan() ? Numeric(1) : base;
   if (exponent.is_nan()) return compare(base, Numeric(1)) == 0 ? Numeric(1) : exponent;
   const bool is_whole = exponent.trimmed().scale() == 0;

@@ -107,7 +107,7 @@ std::unexpected<SqlError> too_many_search_steps() {
 /// For the text and the pattern that are the first two arguments.
 SqlResult<const RE2*> program_for(Arguments in, PatternFlags flags) {
   // Also for a cached pattern: the count must not depend on what the thread has run before.
-  TRY_STATUS(spend_work(long_call_work));
+  TRY_STATUS(charge_work(long_call_work));
   thread_local std::unique_ptr<PatternCache> cache;
   if (!cache) cache = std::make_unique<PatternCache>();
   TRY(const RE2* program, cache->compiled(in.text(1), flags));
@@ -170,7 +170,7 @@ SqlResult<Value> replace_matches(const Function&, Arguments in) {
   for (size_t start = 0; start <= text.size() && search_from(*program, text, start, groups, count);) {
     steps += text.size() - start + replacement.size();
     if (steps > search_steps_max) return too_many_search_steps();
-    TRY_STATUS(spend_work(row_work));
+    TRY_STATUS(charge_work(row_work));
     const size_t found = groups[0].data() - text.data();
     result += text.substr(copied, found - copied);
     TRY_STATUS(append_replacement(replacement, groups, result));

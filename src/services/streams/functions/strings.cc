@@ -82,7 +82,7 @@ SqlResult<Value> text_translate(const Function&, Arguments in) {
   const auto replacements = character_map(in.text(1), in.text(2));
   std::string result;
   for (std::string_view text = in.text(0); !text.empty();) {
-    TRY_STATUS(spend_work(value_work));
+    TRY_STATUS(charge_work(value_work));
     const std::string_view character = take_character(text);
     const auto found = replacements.find(character);
     result += found != replacements.end() ? found->second : character;
@@ -98,7 +98,7 @@ SqlResult<Value> text_replace(const Function&, Arguments in) {
   // Stops early where the result is too long already.
   for (size_t at = find_bytes(text, wanted); at != nowhere && result.size() <= value_bytes_max;
        at = find_bytes(text, wanted)) {
-    TRY_STATUS(spend_work(value_work + in.text(2).size()));
+    TRY_STATUS(charge_work(value_work + in.text(2).size()));
     result += text.substr(0, at);
     result += in.text(2);
     text.remove_prefix(at + wanted.size());
@@ -131,7 +131,7 @@ SqlResult<std::string> repeated(std::string_view text, int64_t count) {
   std::string result;
   if (text.empty() || count <= 0) return result;
   TRY_STATUS(check_value_size(text.size() * count));
-  TRY_STATUS(spend_work(text.size() * count * byte_work));
+  TRY_STATUS(charge_work(text.size() * count * byte_work));
   for (int64_t i = 0; i < count; ++i) result += text;
   return result;
 }

@@ -76,7 +76,7 @@ Task<SqlResult<std::shared_ptr<const Script>>> parse_script(Context& context, st
   const auto statements = std::make_shared<std::vector<std::shared_ptr<const Syntax>>>();
   auto job = [statements, sql = script->text]() -> SqlStatus {
     TRY(auto trees, parse_sql(sql));
-    TRY_STATUS(spend_work(0));  // a tree that nobody awaits is freed here, and not on the core
+    TRY_STATUS(charge_work(0));  // a tree that nobody awaits is freed here, and not on the core
     *statements = std::move(trees);
     return {};
   };

@@ -187,7 +187,7 @@ SqlResult<Expression> bind_by_kind(Block& block, const Node& node) {
 }  // namespace
 
 SqlResult<Expression> bind_expression(Block& block, const Node& node) {
-  TRY_STATUS(spend_work(sizeof(Expression) * plan_byte_work));
+  TRY_STATUS(charge_work(sizeof(Expression) * plan_byte_work));
   size_t& depth = block.context.expression_depth;
   if (depth == expression_depth_max)
     return error_at(node, sql_error(sqlstate::statement_too_complex, "expression is nested too deeply"));

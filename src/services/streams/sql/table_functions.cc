@@ -84,7 +84,7 @@ SqlResult<std::vector<Row>> series_rows(Context& context, Value first, const Val
   while (value && (ascends ? compare(*value, last) <= 0 : compare(*value, last) >= 0)) {
     if (rows.size() == rows_max)
       return sql_error(sqlstate::program_limit_exceeded, "generate_series can yield at most {} rows here", rows_max);
-    TRY_STATUS(spend_work(row_work));
+    TRY_STATUS(charge_work(row_work));
     rows.push_back({std::move(*value)});
     value = evaluate(next, rows.back());
   }

@@ -88,7 +88,7 @@ class JsonCanonicalizer {
  private:
   /// Also skips the white space around the value.
   SqlStatus copy_value(size_t depth) {
-    TRY_STATUS(spend_work(row_work));
+    TRY_STATUS(charge_work(row_work));
     in_.take_while(is_json_space);
     const bool is_nested = in_.peek() == '[' || in_.peek() == '{';
     if (is_nested && depth == jsonb_depth_max)
@@ -123,7 +123,7 @@ class JsonCanonicalizer {
     TRY(const Numeric number, Numeric::parse(start.substr(0, start.size() - in_.rest().size())));
     const size_t before = out_.size();
     number.append_to(out_);
-    return spend_work((out_.size() - before) * byte_work);  // 1e999 has a thousand digits
+    return charge_work((out_.size() - before) * byte_work);  // 1e999 has a thousand digits
   }
 
   SqlStatus copy_array(size_t depth) {

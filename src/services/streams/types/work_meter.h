@@ -54,7 +54,7 @@ inline std::unexpected<SqlError> work_stopped() {
 }
 
 /// As count_work(). Errors: query_canceled.
-inline SqlStatus spend_work(uint64_t units) {
+inline SqlStatus charge_work(uint64_t units) {
   if (count_work(units)) [[likely]]
     return {};
   return work_stopped();
