@@ -17,9 +17,8 @@ import ethereum
 import keys
 import queues
 import zookeeper
-from cluster import Cluster, command, wait_until
+from cluster import HOLD_MS_MAX, Cluster, command, wait_until
 
-HOLD_MS_MAX = 100
 FILLED_AT_ONCE = 50_000
 
 
@@ -113,11 +112,11 @@ def test_commands_with_very_many_keys(watched):
     assert client.exists("k0", "k199999") == 2
     found = run(client, "KEYS", "k19999?")
     assert found is None or len(found) == 10
-    said = run(client, "DEL", *(f"k{i}" for i in range(1_000_000)))
-    assert said is None or "too much at once" in said or "MiB of memory" in said, said
-    run(client, "DEL", *(f"k{i}" for i in range(150_000)))
-    assert client.exists("k0", "k149999", "k150000") == 1
+    assert run(client, "DEL", *(f"k{i}" for i in range(150_000))) in (None, 150_000)
     assert len(list(client.scan_iter("k*", 10_000))) == 50_000
+    client.delete("idle")
+    assert run(client, "DEL", *(f"k{i}" for i in range(1_000_000))) in (None, 50_000)
+    assert client.exists("k199999") == 0
 
 
 def test_the_largest_strings(watched):

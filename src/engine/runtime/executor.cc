@@ -6,6 +6,9 @@
 
 namespace asterism {
 
+/// Work that has yielded may take a millisecond each time, and new requests are seen only between two run()s.
+constexpr Duration yielded_turns_time_most = 10ms;
+
 void Ready::unqueue() {
   if (next_ == nullptr) return;
   previous_->next_ = next_;
@@ -86,6 +89,7 @@ size_t Executor::run(size_t most) {
     Line& line = next_line();
     steps += &line == &behind_ ? steps_of_a_turn : 1;
     run_first(line);
+    if (&line == &behind_ && clock_.now() - began >= yielded_turns_time_most) break;
   }
   if (looked || !long_.empty()) ran += run_last();
   if (!long_.empty()) {

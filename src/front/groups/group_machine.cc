@@ -8,6 +8,8 @@
 
 namespace asterism {
 
+constexpr size_t copied_bytes_per_work = 128;
+
 GroupMachine::GroupMachine(const Context& context)
     : context_(context), stored_(context.store, context.id), service_map_(stored_, Bytes(group_set::service_prefix)) {
   ASSERT(context.number < context.groups || context.has_node_groups);
@@ -27,6 +29,7 @@ Status GroupMachine::restore(BytesView) {
 Result<Bytes> GroupMachine::apply(const group::Entry& entry) {
   group_set::Entry parsed;
   TRY_STATUS(group_set::parse(entry.bytes(), parsed));
+  spend_work(entry.bytes().size() / copied_bytes_per_work);
   applying_ = {.index = entry.index.value,
                .time = {parsed.time_us()},
                .level = std::max(parsed.level(), stamped_entries_feature_level - 1),

@@ -49,6 +49,9 @@ Task<Result<Reply>> ClientSession::send(const std::vector<Command>& commands) {
     position.mutable_position();
     CO_TRY_STATUS(co_await call(std::move(position), deadline));
   }
+  // Each encoding of a large command holds the loop for milliseconds.
+  const bool is_large = commands.back().bytes.size() > entry_bytes_wanted;
+  if (is_large) co_await long_turn();
   Request request;
   {
     Entry entry;
@@ -59,6 +62,7 @@ Task<Result<Reply>> ClientSession::send(const std::vector<Command>& commands) {
     for (const Command& command : commands) batch.add_commands(command.bytes);
     request.set_entry(entry.SerializeAsString());
   }
+  if (is_large) co_await long_turn();
   CO_TRY(Reply reply, co_await call(std::move(request), deadline));
   if (reply.expired())
     co_return fail(ErrorCode::timeout, "the outcome of the command is unknown: its session with group {} has expired",

@@ -9,9 +9,13 @@ namespace {
 /// The lengths of the longest common subsequences of all pairs of prefixes.
 class Lengths {
  public:
-  Lengths(BytesView first, BytesView second) : columns_(second.size() + 1), cells_((first.size() + 1) * columns_) {
+  Lengths(BytesView first, BytesView second) : columns_(second.size() + 1) {
+    // Row by row, since even clearing a hundred MiB takes long.
+    cells_.reserve((first.size() + 1) * columns_);
+    cells_.resize(columns_);
     for (size_t i = 1; i <= first.size(); ++i) {
       spend_work(1 + columns_ / 32);
+      cells_.resize(cells_.size() + columns_);
       for (size_t j = 1; j <= second.size(); ++j)
         cells_[i * columns_ + j] =
             first[i - 1] == second[j - 1] ? at(i - 1, j - 1) + 1 : std::max(at(i - 1, j), at(i, j - 1));

@@ -65,13 +65,20 @@ Result<std::vector<Element>> elements_of(Key& key) {
   std::vector<Element> elements;
   if (key.type == Type::zset) {
     TRY(auto members, SortedSet(key).gather({0, member_count(key)}));
-    for (Scored& each : members) elements.push_back({std::move(each.member)});
+    elements.reserve(members.size());
+    for (Scored& each : members) {
+      elements.push_back({std::move(each.member)});
+      spend_work(1);
+    }
     return elements;
   }
   if (key.exists() && key.type != Type::list && key.type != Type::set) return wrong_type();
   TRY(auto items, key.members.gather(0, key.members.size()));
-  for (Tree::Item& item : items)
+  elements.reserve(items.size());
+  for (Tree::Item& item : items) {
     elements.push_back({key.type == Type::list ? std::move(item.value) : Bytes(member_in(item.key))});
+    spend_work(1);
+  }
   // A set has no order of its own, and scripts and STORE expect a fixed one.
   if (key.type == Type::set) std::ranges::sort(elements, {}, counting(&Element::value));
   return elements;

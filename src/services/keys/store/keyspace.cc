@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "engine/base/work.h"
 #include "services/keys/store/layout.h"
 
 namespace asterism::keys {
@@ -61,6 +62,7 @@ Result<Key> Keyspace::open(uint32_t database, BytesView name) {
   if (name.size() > key_bytes_max)
     return fail(ErrorCode::too_large, "a key has at most {} bytes; nothing was changed", key_bytes_max);
   const Head::Database& counts = head.databases[database];
+  spend_work(2);  // the budget is not charged in an empty database
   if (counts.keys == 0) return Key(*this, database, name);
   TRY(const std::optional<Bytes> record, draft.get(layout::record(counts.space, name)));
   if (!record) return Key(*this, database, name);

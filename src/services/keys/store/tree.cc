@@ -218,6 +218,8 @@ Status Tree::visit(uint64_t from, uint64_t to, const Visit& visit, Direction dir
 
 Result<std::vector<Tree::Item>> Tree::gather(uint64_t from, uint64_t to, Direction direction) {
   std::vector<Item> items;
+  // Growing would move all of them without giving way.
+  items.reserve(std::min(to - std::min(from, to), held_bytes_max / sizeof(Item)));
   Status held;
   const auto add = [&](BytesView key, BytesView value) {
     items.push_back({Bytes(key), Bytes(value)});
