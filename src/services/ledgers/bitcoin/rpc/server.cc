@@ -3,6 +3,7 @@
 #include "engine/base/utf8.h"
 #include "engine/runtime/io.h"
 #include "front/access/scram.h"
+#include "front/service/service.h"
 
 namespace asterism::bitcoin::rpc {
 namespace {
@@ -128,6 +129,7 @@ Task<HttpResponse> Server::answer(HttpRequest request, ledgers::Caller caller) {
       answers += to_text(answer_to(each, refuse(Code::misc, "the answers of the batch are too large: ask for less")));
     } else {
       answers += to_text(co_await answer_one(each, wallet_name, caller, status));
+      co_await yield_now();  // most calls never wait
     }
   }
   answers += "]\n";
