@@ -18,16 +18,16 @@ uint64_t hundred_for_each(BytesView from, BytesView to) { return (number_of_key(
 
 TEST(DeletedRanges, FindsDenseRunsAndLeavesWhatLiesBetweenThem) {
   DeletedRanges deleted;
-  constexpr uint64_t count = 500'000, second = 100'000'000;
+  constexpr uint64_t count = 500'000, second = 100'000'000, slack = count / 50;
   for (const uint64_t first : {uint64_t{0}, second})
     for (uint64_t i = 0; i < count; ++i) deleted.note(numbered_key(first + i));
   ASSERT_TRUE(deleted.has_many());
   const auto ranges = deleted.take(hundred_for_each);
   ASSERT_EQ(ranges.size(), 2u);
-  EXPECT_LT(number_of_key(ranges[0].first), count / 50);
-  EXPECT_NEAR(number_of_key(ranges[0].last), count, count / 50);
-  EXPECT_NEAR(number_of_key(ranges[1].first), second, count / 50);
-  EXPECT_NEAR(number_of_key(ranges[1].last), second + count, count / 50);
+  EXPECT_LT(number_of_key(ranges[0].first), slack);
+  EXPECT_NEAR(number_of_key(ranges[0].last), count, slack);
+  EXPECT_NEAR(number_of_key(ranges[1].first), second, slack);
+  EXPECT_NEAR(number_of_key(ranges[1].last), second + count, slack);
   EXPECT_FALSE(deleted.has_many());
 }
 

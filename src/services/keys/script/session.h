@@ -75,7 +75,8 @@ inline void charge(uint64_t instructions) {
   if (instructions > left) [[unlikely]]
     stop_at_instruction_limit();
   left -= instructions;
-  if ((session().unreported_instructions += instructions) >= reported_every) [[unlikely]]
+  session().unreported_instructions += instructions;
+  if (session().unreported_instructions >= reported_every) [[unlikely]]
     report_instructions();
 }
 inline void charge_bytes(size_t bytes) { charge(1 + bytes / bytes_per_instruction); }
