@@ -91,6 +91,17 @@ TEST_F(RedisCalls, ExpiredDeletedAndFlushedKeysLeaveNoRecords) {
   EXPECT_EQ(run_.records(), 0);
 }
 
+TEST_F(RedisCalls, ExpiryWithAndWithoutSweepsLeavesTheSameKeys) {
+  for (const bool sweeps : {false, true}) {
+    run_("eval \"for i = 1, 9000 do redis.call('set', i, i, 'px', i % 9 == 0 and 1e12 or i % 50 + 1) end\" 0");
+    run_.now_ms += 1000;
+    run_.tidy(sweeps);
+    EXPECT_EQ(run_("dbsize"), "1000");
+    EXPECT_EQ(run_("mget 8 9 9000"), "[nil 9 9000]");
+    EXPECT_EQ(run_.records(), 2000 + 1);  // each key has an entry of its expiry; the script
+  }
+}
+
 TEST_F(RedisCalls, ALongStringIsReadAndWrittenAcrossItsChunks) {
   Bytes model;
   for (const size_t offset : {10, 16'380, 70'000, 32'760, 0}) {

@@ -52,10 +52,10 @@ struct TestDatabases {
   std::string operator()(BytesView line) { return text_of(run(calls_of({line}))); }
 
   /// Until nothing more is due.
-  void tidy() {
+  void tidy(bool sweeps = true) {
     while (Keyspace::next_tidying_ms(head).value_or(UINT64_MAX) <= now_ms) {
       Keyspace keys(map, head, now_ms);
-      ASSERT(keys.tidy() && commit(keys));
+      ASSERT(keys.tidy(sweeps) && commit(keys));
     }
   }
 

@@ -94,7 +94,7 @@ Result<Bytes> Machine::take_entry(const proto::Entry& entry) {
   if (entry.has_subscribe()) return take_subscribe(entry.subscribe());
   Keyspace keys(records_, head_, entry_ms());
   if (entry.has_tidy()) {
-    TRY_STATUS(keys.tidy());
+    TRY_STATUS(keys.tidy(level() >= long_commands_feature_level));
   } else if (entry.has_drop_holder()) {
     TRY_STATUS(channels::drop_holder(keys, entry.drop_holder()));
     TRY_STATUS(cancel_timer(holder_timer(entry.drop_holder())));

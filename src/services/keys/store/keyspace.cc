@@ -12,6 +12,8 @@ namespace {
 /// A tree that has made no more pages is deleted at once, and others by tidy().
 constexpr uint64_t pages_dropped_at_once = 16;
 constexpr size_t tidied_records_max = 1000, tidied_bytes_max = 8 << 20;
+/// A sweep ends when it has met so many more living keys than expired ones.
+constexpr size_t swept_living_slack = 16;
 /// Expired keys are invisible at once. Their removal waits for others, so that they share an entry of the log.
 constexpr uint64_t expiry_delay_ms = 100;
 
@@ -129,13 +131,17 @@ Status Keyspace::drop_pages(const Tree& tree) {
   return {};
 }
 
+Key::Stored Keyspace::stored_in(BytesView record) {
+  ByteReader in(record);
+  return {.type = static_cast<Type>(in.u8()), .version = in.varint(), .expiry_ms = in.varint()};
+}
+
 Status Keyspace::scan(uint32_t database, uint64_t order, const std::function<bool(const Listed&)>& visit) {
   const Head::Database& counts = head.databases[database];
   if (counts.keys == 0) return {};
   const Bytes end = end_of(layout::records(counts.space));
   return draft.scan(layout::records_from(counts.space, order), end, [&](BytesView key, BytesView record) {
-    ByteReader in(record);
-    const Key::Stored stored{.type = static_cast<Type>(in.u8()), .version = in.varint(), .expiry_ms = in.varint()};
+    const Key::Stored stored = stored_in(record);
     return visit({.name = layout::rest_in(key, 2),
                   .order = layout::number_in(key, 1),
                   .type = stored.type,
@@ -175,10 +181,46 @@ std::optional<uint64_t> Keyspace::next_tidying_ms(const Head& head) {
   return head.first_expiry_ms + expiry_delay_ms;
 }
 
-Status Keyspace::tidy() {
+Status Keyspace::tidy(bool sweeps) {
   ++head.version;
-  TRY_STATUS(remove_expired());
+  TRY(const size_t swept, sweeps ? sweep_expired() : 0);
+  if (swept < tidied_records_max / 2) TRY_STATUS(remove_expired());
   return remove_garbage();
+}
+
+/// Removes the first expired key and its neighbours, as long as most of them have expired too. Says how many.
+Result<size_t> Keyspace::sweep_expired() {
+  if (!has_passed(head.first_expiry_ms)) return 0;
+  Bytes first;
+  const Bytes from = layout::of(layout::expiry_kind, {head.first_expiry_ms});
+  TRY_STATUS(draft.scan(from, layout::of(layout::expiry_kind, {now_ms}), [&](BytesView key, BytesView) {
+    first = key;
+    return false;
+  }));
+  if (first.empty()) return 0;
+  const uint64_t space = layout::number_in(first, 1);
+  const auto owner = std::ranges::find(head.databases, space, &Head::Database::space);
+  // No database has the space after a flush.
+  if (owner == head.databases.end()) return 0;
+
+  std::vector<Tree::Item> expired;
+  size_t living = 0, bytes = 0;
+  const auto visit = [&](BytesView key, BytesView record) {
+    if (has_passed(stored_in(record).expiry_ms))
+      expired.push_back({Bytes(key), Bytes(record)});
+    else
+      ++living;
+    bytes += key.size() + record.size();
+    return expired.size() < tidied_records_max && bytes < tidied_bytes_max &&
+           living < expired.size() + swept_living_slack;
+  };
+  TRY_STATUS(draft.scan(layout::record(space, layout::rest_in(first, 2)), end_of(layout::records(space)), visit));
+  const auto database = static_cast<uint32_t>(owner - head.databases.begin());
+  for (const Tree::Item& record : expired) {
+    TRY(Key key, load(database, layout::rest_in(record.key, 2), record.value));
+    TRY_STATUS(key.remove());
+  }
+  return expired.size();
 }
 
 Status Keyspace::remove_expired() {

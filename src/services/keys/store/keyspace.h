@@ -49,8 +49,9 @@ class Keyspace {
 
   /// When tidy() has something to do. None: never.
   static std::optional<uint64_t> next_tidying_ms(const Head& head);
-  /// Removes some of the expired keys, and some of what deletions and flushes have left behind.
-  Status tidy();
+  /// Removes some of the expired keys, and some of what deletions and flushes have left behind. `sweeps`: where most
+  /// keys have expired, it takes them in the order of their records, which reads the store far less.
+  Status tidy(bool sweeps);
 
   Draft draft;
   Head head;
@@ -66,6 +67,8 @@ class Keyspace {
   Status drop_pages(const Tree& tree);
   Status add_garbage(BytesView prefix);
   Result<Key> load(uint32_t database, BytesView name, BytesView record);
+  static Key::Stored stored_in(BytesView record);
+  Result<size_t> sweep_expired();
   Status remove_expired();
   Status remove_garbage();
 
