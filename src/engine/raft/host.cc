@@ -288,6 +288,8 @@ void Host::write(Group& group, Write write) {
     kept->append(write.entries);
     if (!write.snapshot && !replaces && is_worth_a_reference(write)) refer(group, *kept, next);
   }
+  if (group.machine.stored_map() != nullptr)
+    for (const Entry& entry : write.entries) new_map_entry_bytes_ += entry.bytes().size();
   ++counters_.writes;
   next.records = next.base ? group.log->encode_base(options_.record_bytes)
                            : GroupLog::encode_write(write, options_.record_bytes, group.log->referenced());
@@ -439,6 +441,25 @@ void Host::maybe_snapshot(Group& group) {
   if (is_copied) most = std::max(most, copying_bytes_most);
   const bool has_worked_long = group.work_since_snapshot >= options_.snapshot_after_work && !is_copied;
   if (log.entry_bytes() >= most || has_worked_long || group.has_obsolete_blob()) take_snapshot(group);
+  if (new_map_entry_bytes_ >= options_.map_entry_bytes_most / 4) limit_map_entries();
+}
+
+/// The larger groups take their snapshots together, so that one flush of their store serves them all.
+void Host::limit_map_entries() {
+  new_map_entry_bytes_ = 0;
+  std::vector<ShardId> holders;
+  uint64_t bytes = 0;
+  for (const auto& [id, group] : groups_) {
+    if (group->machine.stored_map() == nullptr || group->snapshot_pending) continue;
+    // A follower that is being copied needs the entries behind its copy.
+    if (std::ranges::any_of(group->copying, [](const auto& each) { return each.second.copy != nullptr; })) continue;
+    holders.push_back(id);
+    bytes += group->log->entry_bytes();
+  }
+  if (bytes < options_.map_entry_bytes_most) return;
+  std::ranges::sort(holders);
+  for (const ShardId id : holders)
+    if (Group& group = *find(id); 2 * group.log->entry_bytes() >= bytes / holders.size()) take_snapshot(group);
 }
 
 /// A group at rest takes no part in the sharing of entry_bytes_most, so it keeps only what all groups could.

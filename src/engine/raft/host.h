@@ -35,6 +35,8 @@ struct HostOptions {
   /// Those of all groups that keep their logs, about. Each may have its share of the groups that are awake, and half at
   /// most: every snapshot syncs the log, which holds up other writes.
   uint64_t entry_bytes_most = 32 << 20;
+  /// Those of all groups with stored maps, about.
+  uint64_t map_entry_bytes_most = 16 << 20;
   uint64_t snapshot_chunk_bytes = 256 << 10;
   /// Writes and bases are cut into records of this size.
   size_t record_bytes = GroupLog::record_bytes_wanted;
@@ -221,6 +223,7 @@ class Host final : public group::LocalGroups {
   static bool is_behind(const Group& group);
   void take_held_chunks();
   void maybe_snapshot(Group& group);
+  void limit_map_entries();
   void take_snapshot(Group& group);
   void send_message(const Message& message);
   size_t rewrite_oldest();
@@ -259,6 +262,7 @@ class Host final : public group::LocalGroups {
   std::unique_ptr<Turn> turn_;
   Counters counters_;
   uint64_t next_context_ = 1;
+  uint64_t new_map_entry_bytes_ = 0;  // since limit_map_entries() has counted them
   bool low_on_disk_ = false, clock_is_off_ = false, applies_ = true;
   std::optional<Error> failure_;
 };

@@ -15,6 +15,9 @@ void Host::apply(Group& group, std::vector<Entry> entries) {
   else
     std::ranges::move(entries, std::back_inserter(group.unapplied));
   if (group.applier.size() > 0) return;
+  // Large entries of several groups would pile up in the store's memory.
+  const bool is_large = !group.unapplied.empty() && group.unapplied.back().bytes().size() >= batch_changed_bytes_most;
+  if (is_large && is_behind(group)) return group.applier.spawn(keep_applying(group));
   if (group.seat && group.seat->is_free()) group.seat_entries(*group.seat->free.try_acquire());
   if ((!group.seat || group.seat_of_entries) && begin_batch(group)) end_batch(group);
   if (!group.unapplied.empty()) group.applier.spawn(keep_applying(group));

@@ -27,6 +27,7 @@ Status GroupMachine::restore(BytesView) {
 
 /// The outcome is a Reply without its index.
 Result<Bytes> GroupMachine::apply(const group::Entry& entry) {
+  if (entry.bytes().size() > much_memory_bytes) claim_much_memory();
   group_set::Entry parsed;
   TRY_STATUS(group_set::parse(entry.bytes(), parsed));
   spend_work(entry.bytes().size() / copied_bytes_per_work);

@@ -42,7 +42,7 @@ std::vector<ClientSession::Command> ClientSession::next_batch() {
 
 /// Tries until the last of the commands' deadlines. A batch that is given up cannot take effect after the next one,
 /// whose sequence number is higher.
-Task<Result<Reply>> ClientSession::send(const std::vector<Command>& commands) {
+Task<Result<Reply>> ClientSession::send(std::vector<Command>& commands) {
   const Instant deadline = std::ranges::max_element(commands, {}, &Command::deadline)->deadline;
   if (!heard_at_ || executor_.now() - *heard_at_ > index_lifetime) {
     Request position;
@@ -59,7 +59,9 @@ Task<Result<Reply>> ClientSession::send(const std::vector<Command>& commands) {
     batch.set_session(id_);
     batch.set_sequence(++sequence_);
     batch.set_since(index_);
-    for (const Command& command : commands) batch.add_commands(command.bytes);
+    // The first command is always applied, so only the others can be needed again.
+    batch.add_commands(std::move(commands.front().bytes));
+    for (const Command& command : std::span(commands).subspan(1)) batch.add_commands(command.bytes);
     request.set_entry(entry.SerializeAsString());
   }
   if (is_large) co_await long_turn();

@@ -29,7 +29,7 @@ class ClientSession {
  private:
   Task<void> run();
   std::vector<Command> next_batch();
-  Task<Result<Reply>> send(const std::vector<Command>& commands);
+  Task<Result<Reply>> send(std::vector<Command>& commands);
   Task<Result<Reply>> call(Request request, Instant deadline);
 
   Executor& executor_;

@@ -91,6 +91,7 @@ struct Shape {
   size_t machines = 3;
   std::optional<Defect> planted{};
   FeatureLevel level = newest_feature_level;
+  uint64_t map_entry_bytes_most = raft::HostOptions().map_entry_bytes_most;
   GroupSet::Options set{.name = "journals", .folder = "journals", .groups = groups, .rpc_method = 9000};
 };
 
@@ -100,6 +101,7 @@ struct Node final : TestMember {
   static MemberSetup small(const Shape& shape) {
     MemberSetup chosen{{.supported_level = shape.level}};
     chosen.raft.snapshot_after_bytes = 20'000;
+    chosen.raft.map_entry_bytes_most = shape.map_entry_bytes_most;
     chosen.raft.snapshot_chunk_bytes = 5000;
     if (shape.planted) chosen.defects.plant(*shape.planted);
     return chosen;
@@ -207,6 +209,18 @@ TEST(GroupSet, AnEntryKeepsTheLevelAtWhichItWasProposed) {
   // The replicas apply both entries again, now at the newest level.
   cluster.restart_all();
   EXPECT_EQ(cluster.words(1), levels);
+}
+
+TEST(GroupSet, GroupsShareTheMemoryForTheirEntries) {
+  const auto has_kept_all_entries = [](uint64_t bytes_most) {
+    Cluster cluster({.map_entry_bytes_most = bytes_most});
+    // Each group stays below snapshot_after_bytes.
+    for (uint32_t i = 0; i < 12; ++i) EXPECT_TRUE(cluster.tell(0, i % 3, "cancel " + Bytes(3000, 'x')));
+    cluster.simulation.run_for(1s);
+    return cluster.node(0).host.bytes_behind(cluster.node(0).info(0).id, LogIndex{0}) != UINT64_MAX;
+  };
+  EXPECT_TRUE(has_kept_all_entries(100'000));
+  EXPECT_FALSE(has_kept_all_entries(20'000));
 }
 
 TEST(GroupSet, ALeaderWhoseClockJumpsRunsNoTimerAndHandsOver) {
