@@ -86,8 +86,7 @@ Task<Status> Replica::write_many(std::vector<Bytes> mutations, Durability durabi
   if (failure_) co_return fail(*failure_);
   uint64_t bytes = 0;
   for (const Bytes& mutation : mutations) bytes += mutation.size();
-  if (pending_bytes_ > 0 && pending_bytes_ + bytes > options_.max_pending_bytes)
-    co_return fail(ErrorCode::overloaded, "too many writes wait for the disk");
+  if (!has_room(bytes)) co_return fail(ErrorCode::overloaded, "too many writes wait for the disk");
   counters_.writes += mutations.size();
   Status appended;
   for (Bytes& mutation : mutations) {
@@ -163,8 +162,7 @@ Task<Status> Replica::note_shared(const std::vector<std::pair<Bytes, Bytes>>& ra
 
 Task<Status> Replica::append(uint8_t kind, Bytes payload, Durability durability) {
   if (failure_) co_return fail(*failure_);
-  if (pending_bytes_ > 0 && pending_bytes_ + payload.size() > options_.max_pending_bytes)
-    co_return fail(ErrorCode::overloaded, "too many writes wait for the disk");
+  if (!has_room(payload.size())) co_return fail(ErrorCode::overloaded, "too many writes wait for the disk");
   CO_TRY(const Position position, wal_->append(replica_owner, kind, payload, durability));
   pending_bytes_ += payload.size();
   OneShot<void> done;

@@ -128,6 +128,10 @@ class Replica {
   const RowCache& cache() const { return cache_; }
   const SliceCache& slices() const { return slices_; }
   uint64_t pending_bytes() const { return pending_bytes_; }
+  /// Otherwise a write of so many bytes is refused as overloaded.
+  bool has_room(uint64_t bytes) const {
+    return pending_bytes_ == 0 || pending_bytes_ + bytes <= options_.max_pending_bytes;
+  }
   /// Why the replica stopped, if it did: nothing is written any more.
   const std::optional<Error>& failure() const { return failure_; }
 

@@ -173,12 +173,22 @@ Task<Status> ReplicaService::admit(const RequestView& view, Instant deadline) {
   co_return check(view, &Shard::answers);
 }
 
+/// A few such mutations fill the replica's room, which says nothing about overload. So they wait for it.
+constexpr size_t large_mutation_bytes = 1 << 20;
+constexpr Duration large_mutation_poll = 5ms;
+
 Task<Status> ReplicaService::write(const RequestView& view, Bytes mutation, Instant deadline) {
-  return knows(view) ? write_known(view, std::move(mutation)) : write_later(view, std::move(mutation), deadline);
+  if (knows(view) && mutation.size() < large_mutation_bytes) return write_known(view, std::move(mutation));
+  return write_later(view, std::move(mutation), deadline);
 }
 
 Task<Status> ReplicaService::write_later(const RequestView& view, Bytes mutation, Instant deadline) {
-  CO_TRY_STATUS(co_await with_deadline(deadline, know(view, deadline)));
+  const auto wait = [&]() -> Task<Status> {
+    while (mutation.size() >= large_mutation_bytes && !replica_.has_room(mutation.size()))
+      co_await sleep_for(large_mutation_poll);
+    co_return co_await know(view, deadline);
+  };
+  CO_TRY_STATUS(co_await with_deadline(deadline, wait()));
   co_return co_await write_known(view, std::move(mutation));
 }
 
