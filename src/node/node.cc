@@ -97,6 +97,7 @@ ServiceContext Node::Parts::context_for(const ServiceDescriptor& service) {
           .logins = config.authentication ? authenticator.get() : nullptr,
           .http_guard = *http_guard,
           .memory_bytes = tuning.memory_bytes / 256 * service.memory_share,
+          .large_requests = &large_requests,
           .outside = ports.outside,
           .outside_tls = ports.outside_tls,
           .datagrams = metered.datagrams,

@@ -68,6 +68,7 @@ struct Node::Parts {
   std::unique_ptr<Losses> losses;
   std::unique_ptr<Authenticator> authenticator;
   std::unique_ptr<HttpGuard> http_guard;
+  LargeRequests large_requests{ports.executor, tuning.memory_bytes / 32};
   Neighbours neighbours;
   std::map<std::string_view, TrafficWindow> traffic_windows;  // by service
   std::map<std::string, std::unique_ptr<Service>, std::less<>> services;

@@ -51,6 +51,8 @@ void Node::report(MetricsPage& page) const {
                  parts.tuning.environment->processor_time());
     if (auto bytes = parts.tuning.environment->resident_bytes())
       page.gauge("asterism_resident_memory_bytes", "Physical memory of the process.", static_cast<double>(*bytes));
+    page.gauge("asterism_large_requests_waiting", "Large requests that wait for their turn.",
+               static_cast<double>(parts.large_requests.waiting()));
   }
   page.gauge("asterism_store_memory_bytes", "Memory of memtables, block cache and table readers.",
              static_cast<double>(parts.store->memory_bytes()));

@@ -223,7 +223,8 @@ Task<bool> HttpServer::serve_one(Connection& connection) {
 
   HttpRequestDecoder decoder(options_.limits);
   std::optional<LargeBody> large;
-  if (Status status = co_await receive(connection, decoder, large); !status) {
+  LargeRequests::Claim claim(options_.large_requests);
+  if (Status status = co_await receive(connection, decoder, large, claim); !status) {
     if (status.error().code == ErrorCode::overloaded)
       co_await reject(connection, 503, status.error().message);
     else if (status.error().code == ErrorCode::timeout)
@@ -256,10 +257,11 @@ Task<bool> HttpServer::serve_one(Connection& connection) {
 }
 
 /// Errors: timeout; overloaded; closed and io, with no client to answer; else what the decoder says.
-Task<Status> HttpServer::receive(Connection& connection, HttpRequestDecoder& decoder, std::optional<LargeBody>& large) {
+Task<Status> HttpServer::receive(Connection& connection, HttpRequestDecoder& decoder, std::optional<LargeBody>& large,
+                                 LargeRequests::Claim& claim) {
   Instant deadline = executor_.now() + options_.head_limit;
   bool in_body = false;
-  while (true) {
+  for (uint64_t received = 0;;) {
     CO_TRY_STATUS(decoder.feed(connection.in));
     if (decoder.done() || (decoder.head_done() && decoder.streamed())) co_return Status();
     if (!in_body && decoder.head_done()) {
@@ -273,10 +275,16 @@ Task<Status> HttpServer::receive(Connection& connection, HttpRequestDecoder& dec
           !co_await with_deadline(deadline, write_all(*connection.stream, std::move(go_on))))
         co_return fail(ErrorCode::closed, "the client does not read");
     }
+    if (!claim.set(received)) {
+      const Instant began = executor_.now();
+      co_await claim.wait();
+      deadline = deadline + (executor_.now() - began);
+    }
     CO_TRY(Bytes bytes, co_await with_deadline(
                             deadline, read_some(*connection.stream, in_body ? http_body_read_bytes : head_read_size)));
     if (bytes.empty()) co_return fail(ErrorCode::closed, "the client went away");
     counters_.bytes_received += bytes.size();
+    received += bytes.size();
     append_received(connection.in, std::move(bytes));
   }
 }

@@ -11,6 +11,7 @@
 #include "engine/ports/network.h"
 #include "engine/runtime/channel.h"
 #include "engine/runtime/task_group.h"
+#include "front/clients/large_requests.h"
 #include "front/clients/traffic.h"
 #include "front/http/http_exchange.h"
 #include "front/http/websocket_connection.h"
@@ -101,6 +102,8 @@ struct HttpServerOptions {
   Duration stop_limit = 500ms;
   /// Counts each request that reaches the router. It must outlive the server.
   Traffic* traffic = nullptr;
+  /// Large bodies wait for their turn there. It must outlive the server.
+  LargeRequests* large_requests = nullptr;
 };
 
 struct HttpServerCounters {
@@ -140,7 +143,8 @@ class HttpServer {
   bool has_client_gone(Connection& connection);
   Task<bool> serve_one(Connection& connection);
   struct LargeBody;
-  Task<Status> receive(Connection& connection, HttpRequestDecoder& decoder, std::optional<LargeBody>& large);
+  Task<Status> receive(Connection& connection, HttpRequestDecoder& decoder, std::optional<LargeBody>& large,
+                       LargeRequests::Claim& claim);
   Task<HttpResponse> answer(HttpRequest request);
   Task<bool> serve_stream(Connection& connection, HttpRequestDecoder& decoder);
   Task<void> serve_websocket(Connection& connection, HttpRequest request, const HttpRouter::WebSocketRoute& route);

@@ -10,6 +10,7 @@
 #include "engine/cluster/health.h"
 #include "front/access/access.h"
 #include "front/access/authenticator.h"
+#include "front/clients/large_requests.h"
 #include "front/clients/traffic.h"
 #include "front/http/http.h"
 #include "front/http/http_guard.h"
@@ -34,6 +35,7 @@ struct ServiceContext {
   HttpGuard& http_guard;
   /// For all its caches, buffers and requests under way. Only users' programs and one large request may exceed it.
   uint64_t memory_bytes = 0;
+  LargeRequests* large_requests = nullptr;  // of the node; null in tests of one service
   /// For servers beyond the cluster, whose addresses may be names; with TLS, for those that this machine trusts. Null
   /// where there is no way to them.
   Network* outside = nullptr;

@@ -39,7 +39,11 @@ void Link::trust() {
   reader_.bytes_max = request_bytes_max;
 }
 
-void Link::account() { held_.set(request_bytes_ + reader_.held_bytes() + other_bytes_ + pipeline_.backlog()); }
+void Link::account() {
+  const size_t received = request_bytes_ + reader_.held_bytes() + other_bytes_;
+  held_.set(received + pipeline_.backlog());
+  if (received <= small_bytes) (void)claim_.set(0);
+}
 
 bool Link::has_enough() const {
   if (requests_.empty()) return false;
@@ -59,10 +63,13 @@ Status Link::take_requests() {
 }
 
 Task<Status> Link::read_some() {
-  const bool is_large = reader_.held_bytes() + other_bytes_ > small_bytes;
+  const size_t gathered = reader_.held_bytes() + other_bytes_;
+  const bool is_large = gathered > small_bytes;
   if (!is_large) large_request_turn_.release();
-  if (is_large && held_.share_is_used_up() && !large_request_turn_)
+  // A connection with a claim waits for no other turn, whose holder might wait for that claim.
+  if (is_large && held_.share_is_used_up() && !large_request_turn_ && !claim_.is_large())
     large_request_turn_ = co_await server_.large_request_turn.acquire();
+  if (!claim_.set(gathered)) co_await claim_.wait();
   co_return co_await input_.receive(large_request_turn_ ? turn_silence_max : 0s);
 }
 

@@ -64,6 +64,7 @@ class Link {
   std::optional<Error> malformed_;
   MemoryShare::Hold held_{&server_.memory};
   Semaphore::Permit large_request_turn_, backlog_turn_;
+  LargeRequests::Claim claim_{server_.context.large_requests};
   WaitQueue room_;
   TaskGroup tasks_;
 };

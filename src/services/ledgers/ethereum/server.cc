@@ -35,6 +35,7 @@ Status EthereumServer::listen(const asterism::Address& address) {
   options.websockets_max = websockets_max;
   options.websocket.message_bytes_max = request_bytes_max;
   options.any_origin = true;
+  options.large_requests = context_.large_requests;
   http_ = std::make_unique<HttpServer>(context_.executor, std::move(listener), std::move(router),
                                        context_.log.child("ethereum"), options);
   return {};

@@ -49,6 +49,7 @@ class Server::Connection {
 
   Task<void> run() {
     while (!pipeline_.closed()) {
+      if (!arriving_.set(announced_bytes())) co_await arriving_.wait();
       const uint64_t before = received_.received();
       if (!co_await receive(pipeline_.stream(), received_, knows_client() ? read_bytes : login_bytes_max)) break;
       server_.counters_.bytes_received += received_.received() - before;
@@ -56,7 +57,7 @@ class Server::Connection {
         if (!is_within_limit(*request)) co_await throttle();
         if (pipeline_.closed()) break;
         Pipeline::Ticket ticket = pipeline_.admit(request->size());
-        pipeline_.spawn(answer_request(std::move(*request), std::move(ticket)));
+        pipeline_.spawn(answer_request(std::move(*request), std::move(ticket), arriving_.take()));
         while (pipeline_.full() || is_logging_in()) co_await pipeline_.progress();
       }
     }
@@ -66,6 +67,13 @@ class Server::Connection {
  private:
   bool knows_client() const { return client_.login == nullptr; }
   bool is_logging_in() const { return !knows_client() && pipeline_.pending() > 0 && !pipeline_.closed(); }
+
+  /// Of the request that is arriving. A length alone takes no turn from others.
+  uint64_t announced_bytes() const {
+    const BytesView begun = received_.view();
+    if (begun.size() < length_bytes || received_.received() <= LargeRequests::small_bytes_max) return 0;
+    return load_big_endian<uint32_t>(begun.data());
+  }
 
   /// Nothing where no whole request is there, or the connection is closed.
   std::optional<Bytes> take_request() {
@@ -89,7 +97,7 @@ class Server::Connection {
     client_.throttled += executor.now() - began;
   }
 
-  Task<void> answer_request(Buffer request, Pipeline::Ticket ticket) {
+  Task<void> answer_request(Buffer request, Pipeline::Ticket ticket, LargeRequests::Claim) {
     ServiceContext& context = server_.log_.context();
     const Instant begun = context.executor.now();
     const auto key = api_key_of(request);
@@ -113,6 +121,7 @@ class Server::Connection {
   Server& server_;
   Client client_;
   ReceiveBuffer received_;
+  LargeRequests::Claim arriving_{server_.log_.context().large_requests};
   Pipeline pipeline_;
 };
 

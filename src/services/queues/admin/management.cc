@@ -345,6 +345,7 @@ std::unique_ptr<HttpServer> serve_management(Broker& broker, std::unique_ptr<Lis
   options.limits.large_body_bytes_max = definitions_bytes_max;
   options.large_bodies_max = 2;
   options.traffic = &broker.context.traffic;
+  options.large_requests = broker.context.large_requests;
   return std::make_unique<HttpServer>(broker.context.executor, std::move(listener), std::move(router),
                                       broker.context.log, options);
 }

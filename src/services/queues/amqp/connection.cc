@@ -47,7 +47,7 @@ class Connection {
 
   Task<Status> receive() {
     session_.note_arrival();
-    return input_.receive(agreement_.heartbeat == 0s ? 0s : 2 * agreement_.heartbeat + 1s);
+    return link_.receive(input_, agreement_.heartbeat == 0s ? 0s : 2 * agreement_.heartbeat + 1s);
   }
 
   /// All that have arrived, so that they make few commands.

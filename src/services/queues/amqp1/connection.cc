@@ -112,7 +112,7 @@ class Connection {
     do {
       session_.note_arrival();
       if (const Status taken = co_await take_frames(); !taken) close(taken.error());
-    } while (!has_ended_ && co_await input_.receive(2 * idle_time_out));
+    } while (!has_ended_ && co_await peer_.receive(input_, 2 * idle_time_out));
     const bool owes_close = has_ended_ && !peer_.is_closing;
     peer_.is_closing = true;
     tasks_.cancel();

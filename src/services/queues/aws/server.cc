@@ -108,6 +108,7 @@ std::unique_ptr<HttpServer> serve(Broker& broker, std::unique_ptr<Listener> list
   options.connections_max = aws_connections_max;
   options.idle_limit = aws_idle_limit;
   options.traffic = &broker.context.traffic;
+  options.large_requests = broker.context.large_requests;
   return std::make_unique<HttpServer>(broker.context.executor, std::move(listener), std::move(router),
                                       broker.context.log, options);
 }

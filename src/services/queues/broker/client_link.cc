@@ -20,6 +20,11 @@ Status ClientLink::count_unsent(size_t bytes) {
               unsent_bytes_max >> 20);
 }
 
+Task<Status> ClientLink::receive_in_turn(ClientInput& input, Duration silence_max) {
+  co_await claim.wait();
+  co_return co_await input.receive(silence_max);
+}
+
 Status ClientLink::check() const {
   TRY_STATUS(session.failure());
   if (!broker.exchanges.topology().vhosts().contains(session.vhost()))

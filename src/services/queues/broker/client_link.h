@@ -1,6 +1,7 @@
 // What the parts of one client's connection share, in any protocol: its session, its output and its memory.
 #pragma once
 
+#include "front/clients/client_input.h"
 #include "front/clients/pipeline.h"
 #include "services/queues/broker/session.h"
 
@@ -33,6 +34,11 @@ struct ClientLink {
   /// Errors: too_large. The bytes are counted even then.
   Status count_unsent(size_t bytes);
   void uncount_unsent(size_t bytes) { unsent.set(unsent.bytes() - bytes); }
+  /// ClientInput::receive(), once the unsent messages and the frame that has begun have their turn.
+  Task<Status> receive(ClientInput& input, Duration silence_max) {
+    if (claim.set(unsent.bytes() + input.rest().size())) return input.receive(silence_max);
+    return receive_in_turn(input, silence_max);
+  }
   /// Errors: why the connection must end. Those of Session::failure; closed (its virtual host or its user is gone).
   Status check() const;
 
@@ -74,6 +80,10 @@ struct ClientLink {
   MemoryShare::Hold unsent{&broker.memory}, waiting{&broker.memory};
   /// Woken when an inbox may have something to deliver.
   WaitQueue deliverable;
+  LargeRequests::Claim claim{broker.context.large_requests};
+
+ private:
+  Task<Status> receive_in_turn(ClientInput& input, Duration silence_max);
 };
 
 }  // namespace asterism::queues

@@ -106,7 +106,7 @@ class Connection {
     do {
       session_.note_arrival();
       co_await take_frames();
-    } while (!has_ended_ && co_await input_.receive(3 * greeting_.expects_every));
+    } while (!has_ended_ && co_await link_.receive(input_, 3 * greeting_.expects_every));
     const bool was_closing = std::exchange(link_.is_closing, true);
     tasks_.cancel();
     subscriptions_.close(has_ended_);

@@ -70,7 +70,7 @@ class Connection final : session::Client {
       : shared_(shared),
         pipeline_(pipeline),
         key_(key),
-        inbox_(*greeted.input, shared.sessions.memory),
+        inbox_(*greeted.input, shared.sessions.memory, shared.context.large_requests),
         session_(shared.sessions, *this, greeted.identity),
         output_held_(&shared.sessions.memory),
         reading_(shared.context.executor) {
@@ -161,6 +161,7 @@ class Connection final : session::Client {
   Task<SqlStatus> serve_message() {
     CO_TRY_STATUS(co_await wait_for_room());
     CO_TRY(Inbox::Received message, co_await inbox_.take());
+    const LargeRequests::Claim claim = message.claim.take();
     const char type = message.type;
     has_terminated_ = type == frontend::terminate;
     // A client goes on sending the data of a COPY until it reads of its failure.

@@ -24,10 +24,11 @@ Task<SqlStatus> Inbox::receive_all() {
     CO_TRY_STATUS(session::hold(held_, queued_bytes_ + input_.rest().size()));
     CO_TRY(const std::optional<Message> message, first_message(input_.rest(), message_bytes_max));
     if (!message) {
+      if (!arriving_.set(input_.rest().size())) co_await arriving_.wait();
       CO_TRY_STATUS(co_await input_.receive());
       continue;
     }
-    messages_.push_back({.type = message->type, .body = Bytes(message->body)});
+    messages_.push_back({.type = message->type, .body = Bytes(message->body), .claim = arriving_.take()});
     queued_bytes_ += sizeof(Received) + message->body.size();
     input_.take(message->size);
     arrived_.wake_all();

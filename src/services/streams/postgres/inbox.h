@@ -4,6 +4,7 @@
 #include <deque>
 
 #include "front/clients/client_input.h"
+#include "front/clients/large_requests.h"
 #include "services/streams/session/context.h"
 
 namespace asterism::streams::postgres {
@@ -13,10 +14,12 @@ class Inbox {
   struct Received {
     char type = 0;
     Bytes body;
+    LargeRequests::Claim claim;
   };
 
-  /// Both arguments must outlive it.
-  Inbox(ClientInput& input, MemoryShare& memory) : input_(input), held_(&memory) {}
+  /// The arguments must outlive it.
+  Inbox(ClientInput& input, MemoryShare& memory, LargeRequests* large_requests)
+      : input_(input), held_(&memory), arriving_(large_requests) {}
 
   /// Reads until the connection ends, or a message is malformed or too large. Run it beside the other calls.
   Task<void> fill();
@@ -33,6 +36,7 @@ class Inbox {
   size_t taken_in_turn_ = 0;
   SqlStatus end_;
   MemoryShare::Hold held_;
+  LargeRequests::Claim arriving_;
   WaitQueue arrived_, taken_;
 };
 

@@ -116,6 +116,7 @@ Task<void> Connection::run() {
 Task<void> Connection::read_requests() {
   size_t read_bytes = read_bytes_least;
   while (!pipeline_.closed()) {
+    if (!arriving_.set(decoder_.held_bytes())) co_await arriving_.wait();
     auto bytes = co_await read(pipeline_.stream(), read_bytes);
     if (!bytes || bytes->empty()) co_return;
     server_.counters_.bytes_received += bytes->size();
@@ -190,7 +191,7 @@ bool Connection::take(wire::Envelope&& envelope) {
     return false;
   }
   version_ = header.version;
-  auto work = std::make_unique<Work>(std::move(envelope));
+  auto work = std::make_unique<Work>(std::move(envelope), arriving_);
   if (!work->request) {
     send_error(CqlErrorCode::protocol_error, work->request.error().message, header.stream);
     return true;
@@ -311,14 +312,15 @@ void Connection::start(std::unique_ptr<Work> work) {
     return send_error(CqlErrorCode::overloaded,
                       fmt::format("{} has made too many requests: try again later", principal_->role()), stream);
   uint64_t& bytes_open = server_.counters_.request_bytes_open;
-  const size_t bytes = work->envelope.body.size();
+  const size_t bytes = work->counted_bytes();
   const bool too_much = bytes_open > 0 && bytes_open + bytes > server_.options_.node_request_bytes_max;
   if (too_much || !server_.admission_.admit(static_cast<uint32_t>(pipeline_.running()))) {
     ++refused_;
     return send_error(CqlErrorCode::overloaded, "Too many requests are under way on this node", stream);
   }
   bytes_open += bytes;
-  pipeline_.spawn(run_request(std::move(work), pipeline_.admit(bytes)));
+  Pipeline::Ticket ticket = pipeline_.admit(work->envelope.body.size());
+  pipeline_.spawn(run_request(std::move(work), std::move(ticket)));
 }
 
 Task<void> Connection::run_request(std::unique_ptr<Work> work, Pipeline::Ticket ticket) {
@@ -353,7 +355,7 @@ Task<void> Connection::run_request(std::unique_ptr<Work> work, Pipeline::Ticket 
   }
   latest_reads_ = ran.kind == StatementKind::read;
   server_.admission_.done();
-  counters.request_bytes_open -= work->envelope.body.size();
+  counters.request_bytes_open -= work->counted_bytes();
   ticket.answered();
 }
 

@@ -10,9 +10,15 @@ namespace asterism::cql {
 
 /// A request under way, with the bytes that it points into.
 struct Work {
-  explicit Work(wire::Envelope&& taken)
-      : envelope(std::move(taken)), request(wire::decode_request(envelope.header, envelope.body)) {}
+  Work(wire::Envelope&& taken, LargeRequests::Claim& arriving)
+      : claim(arriving.take()),
+        envelope(std::move(taken)),
+        request(wire::decode_request(envelope.header, envelope.body)) {}
 
+  /// Against the node's bound. A request that has waited for its turn must not make small ones fail.
+  size_t counted_bytes() const { return envelope.body.size() - std::min<size_t>(envelope.body.size(), claim.bytes()); }
+
+  LargeRequests::Claim claim;
   wire::Envelope envelope;
   Result<wire::Request> request;
 };
@@ -92,6 +98,7 @@ class Connection final : private Recipient {
 
   CqlServer& server_;
   wire::FrameDecoder decoder_;
+  LargeRequests::Claim arriving_{server_.options_.large_requests};
   wire::FrameEncoder encoder_;
   std::optional<wire::Version> version_;
   enum class State : uint8_t { starting, authenticating, logging_in, ready };

@@ -12,6 +12,7 @@
 #include "engine/runtime/task_group.h"
 #include "front/access/request_limits.h"
 #include "front/clients/admission.h"
+#include "front/clients/large_requests.h"
 #include "front/clients/traffic.h"
 #include "services/tables/coordinator/trace_store.h"
 #include "services/tables/cql/execute.h"
@@ -36,6 +37,7 @@ struct CqlServerOptions {
   uint32_t connections_max = 10'000;          // one more is closed as soon as it is accepted
   AdmissionOptions admission{};               // of requests under way; more are answered with Overloaded
   size_t node_request_bytes_max = 512 << 20;  // of requests under way, likewise
+  LargeRequests* large_requests = nullptr;    // those that it admits do not count above
 
   Duration write_timeout = 5s;
   Duration read_timeout = 10s;

@@ -117,6 +117,16 @@ void release_if_large(Bytes& buffer) {
   buffer.clear();
 }
 
+/// A large body takes the buffer along: it is not copied, and an idle connection does not keep its size.
+Bytes take_body(Bytes& from, size_t& offset, size_t size) {
+  const size_t begin = std::exchange(offset, offset + size);
+  if (size <= kept_capacity_max || size < from.size() / 2) return from.substr(begin, size);
+  Bytes body = std::exchange(from, from.substr(std::exchange(offset, 0)));
+  body.resize(begin + size);
+  body.erase(0, begin);
+  return body;
+}
+
 }  // namespace
 
 uint32_t segment_crc24(BytesView header) {
@@ -229,8 +239,8 @@ Result<std::optional<Envelope>> FrameDecoder::next_envelope(Bytes& from, size_t&
                 options_.body_size_max);
   }
   if (input.size() < envelope_header_size + raw->body_size) return std::nullopt;
-  Envelope envelope{raw->header, Bytes(input.substr(envelope_header_size, raw->body_size))};
-  offset += envelope_header_size + raw->body_size;
+  offset += envelope_header_size;
+  Envelope envelope{raw->header, take_body(from, offset, raw->body_size)};
   if ((raw->header.flags & flag::compressed) != 0 && raw->header.version != Version::v5)
     TRY_STATUS(decompress_body(envelope));
   return envelope;

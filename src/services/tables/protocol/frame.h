@@ -76,6 +76,9 @@ class FrameDecoder {
     return segmented_ ? BytesView(assembled_).substr(assembled_offset_) : BytesView(input_).substr(input_offset_);
   }
 
+  /// Of envelopes that next() has not given yet.
+  size_t held_bytes() const { return input_.size() - input_offset_ + assembled_.size() - assembled_offset_; }
+
   /// After an error: the version and stream with which to answer. The version is one that this decoder accepts.
   const EnvelopeHeader& failed_header() const { return failed_header_; }
 

@@ -9,11 +9,12 @@ namespace asterism::tables {
 
 constexpr size_t max_prepared = 10'000, max_prepared_bytes = 32 << 20;
 
-static cql::CqlServerOptions cql_options(const NodeConfig& config) {
+static cql::CqlServerOptions cql_options(const NodeConfig& config, LargeRequests* large_requests) {
   cql::CqlServerOptions options;
   options.self = config.id;
   options.cluster_name = config.cluster_name;
   options.node_request_bytes_max = (uint64_t{config.memory_mib} << 20) / 8;
+  options.large_requests = large_requests;
   return options;
 }
 
@@ -36,8 +37,8 @@ CqlFace::CqlFace(const ServiceContext& context, const ShardContext& node, TableP
                   context.random),
       limits_(context.access),
       roles_(statements_.catalog(), context.access, *changes_, node.authenticator),
-      server_(cql_options(node.config), context.executor, context.clients, statements_, prepared_,
-              context.member.cluster, parts.schema, context.member.liveness, context.member.metadata.state(),
+      server_(cql_options(node.config, context.large_requests), context.executor, context.clients, statements_,
+              prepared_, context.member.cluster, parts.schema, context.member.liveness, context.member.metadata.state(),
               cql::CqlAccess{context.access, node.authenticator, node.config.authentication, &limits_}, roles_,
               parts.coordinator.traces(), context.member.options.log.child("cql")) {
   cql::add_system_tables(virtual_tables_, {node.config.id, node.config.cluster_name, context.member.cluster,

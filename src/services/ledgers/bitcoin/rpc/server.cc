@@ -52,6 +52,7 @@ Status Server::listen(const Address& address, const ServiceContext* context) {
   HttpServerOptions options;
   options.limits.body_bytes_max = body_bytes_max;
   options.connections_max = connections_max;
+  if (context != nullptr) options.large_requests = context->large_requests;
   if (context != nullptr && !limits_) limits_.emplace(context->access);
   HttpRouter router;
   const auto handler = [this, context](HttpRequest request) -> Task<HttpResponse> {
