@@ -14,15 +14,20 @@ import time
 import pytest
 import requests
 
-sys.path.insert(0, str(pathlib.Path(__file__).parents[1] / "jobs"))
+sys.path[:0] = [str(pathlib.Path(__file__).parents[1] / folder) for folder in ("content", "jobs")]
 
+import large_requests
 from applications import deploy
 from cluster import PORT_OFFSET, Cluster, command, peak_resident_mb
 from ethereum import ask
 from hdfs_clients import hdfs_cli
+from ipfs import Ipfs
 from jobs import Jobs
 from kafka_clients import bootstrap
+from queues import connect as connect_amqp
+from streams import connect as connect_sql
 from torrents import torrent
+from zookeeper import kazoo
 
 MEMORY_MIB = 256
 SECONDS = int(os.environ.get("ASTERISM_LOAD_SECONDS", 120))
@@ -132,6 +137,62 @@ def ledgers(cluster, folder):
         functools.partial(mine, cluster.nodes[0])]
 
 
+def keys(cluster, folder):
+    def commands(node, port, *options):
+        subprocess.run(["redis-benchmark", "-q", "-h", node["address"], "-p", str(node[port]), "-t", "set,get,zadd", "-d", "1000",
+                        "-r", "1000000", "-n", "30000", "-P", "16", *options], check=True, capture_output=True, timeout=600)
+
+    def znodes():
+        with kazoo(cluster, timeout=40) as client:
+            made = [client.create_async("/node", bytes(10_000), sequence=True) for _ in range(500)]
+            assert len({each.get() for each in made}) == len(made)
+    return [functools.partial(commands, cluster.nodes[0], "redis"),
+            functools.partial(commands, cluster.nodes[1], "redis_cluster", "--cluster"), znodes]
+
+
+def queues(cluster, folder):
+    body, names, each = os.urandom(20_000), 8, 100
+
+    def fill_and_drain(number):
+        with connect_amqp(cluster, number % len(cluster.nodes), heartbeat=0) as connection:
+            channel = connection.channel()
+            own = [channel.queue_declare(f"load{number}.{i}", durable=True).method.queue for i in range(names)]
+            for name in own * each:
+                channel.basic_publish("", name, body)
+            for name in own:
+                for _, _, received in itertools.islice(channel.consume(name, auto_ack=True), each):
+                    assert received == body
+                channel.cancel()
+    return [functools.partial(fill_and_drain, number) for number in range(4)]
+
+
+def content(cluster, folder):
+    def add_and_read(number):
+        data = os.urandom(32 << 20)
+        source = folder / f"added{number}"
+        source.write_bytes(data)
+        cid = run(cluster, "ipfs", "add", "-Q", source).strip()
+        assert Ipfs.of(cluster, number % len(cluster.nodes), timeout_s=300).raw("cat", cid) == data
+    return [functools.partial(add_and_read, number) for number in range(3)]
+
+
+def streams(cluster, folder):
+    """The rows of each query are larger than a node's budget."""
+    count = 150_000
+    wide = f"(SELECT i, repeat(md5(i::text), 64) AS text FROM generate_series(1, {count}) AS i)"
+    queries = [f"SELECT i, text FROM {wide} AS a ORDER BY text",
+               f"SELECT a.i, a.text FROM {wide} AS a JOIN {wide} AS b ON a.text = b.text"]
+
+    def ask(number):
+        with connect_sql(cluster, number % len(cluster.nodes)) as connection:
+            assert sum(row[0] for row in connection.cursor().stream(queries[number % 2])) == count * (count + 1) // 2
+    return [functools.partial(ask, number) for number in range(4)]
+
+
+def large(cluster, folder):
+    return [functools.partial(maker(cluster, folder), number) for number, maker in enumerate(large_requests.MAKERS)]
+
+
 def repeat(client, end):
     """Returns the outcome of each round."""
     # Linux applies this to the thread and its children: some fifty clients would leave the nodes no processor.
@@ -142,7 +203,7 @@ def repeat(client, end):
     return outcomes
 
 
-LOADS = [tables, log, files, jobs, swarms, applications, ledgers]
+LOADS = [tables, log, files, jobs, swarms, applications, ledgers, keys, queues, content, streams, large]
 
 
 @pytest.mark.parametrize("loads", [*([load] for load in LOADS), LOADS], ids=[*(load.__name__ for load in LOADS), "together"])
@@ -158,4 +219,4 @@ def test_nodes_stay_within_the_budget(tmp_path, loads):
             outcomes = [outcome for name, each in running if name == load.__name__ for outcome in each.result()]
             print(f"{load.__name__}: {len(outcomes)} rounds, {outcomes.count(REFUSED)} refused")
             assert outcomes.count(REFUSED) < len(outcomes) / 2
-        assert max(peaks) <= MEMORY_MIB
+        assert max(peaks) <= MEMORY_MIB + (64 + 3 * large_requests.LARGEST_MIB if large in loads else 0)
