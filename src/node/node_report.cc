@@ -35,6 +35,8 @@ void Node::report(MetricsPage& page) const {
   const auto raft = parts.member->host.counters();
   page.gauge("asterism_raft_groups", "Raft groups on this node.", static_cast<double>(raft.groups));
   page.gauge("asterism_raft_groups_quiet", "Raft groups at rest.", static_cast<double>(raft.quiet));
+  page.counter("asterism_raft_elections_total", "Elections that this node began for a lack of a leader.",
+               raft.elections);
   page.counter("asterism_raft_messages_total", "Raft messages sent.", raft.messages_sent);
   page.counter("asterism_raft_batches_total", "Batches of Raft messages sent.", raft.batches_sent);
   page.counter("asterism_wal_batches_total", "Batches of the write-ahead log, each written at once.", log.batches);

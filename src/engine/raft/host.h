@@ -173,6 +173,7 @@ class Host final : public group::LocalGroups {
 
   struct Counters {
     uint64_t groups = 0, quiet = 0, batches_sent = 0, messages_sent = 0, writes = 0, snapshots = 0;
+    uint64_t elections = 0;  // begun here in a group that has had a term before; a handover is none
   };
   Counters counters() const;
   /// What broke the write-ahead log or a kept one: the host does nothing any more.
