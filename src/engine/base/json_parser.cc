@@ -5,6 +5,8 @@
 #include <boost/json/value_stack.hpp>
 #include <optional>
 
+#include "engine/base/work.h"
+
 namespace asterism {
 namespace {
 
@@ -24,35 +26,37 @@ struct Builder {
   bool on_document_begin(Code&) { return true; }
   bool on_document_end(Code&) { return true; }
   bool on_object_begin(Code&) { return true; }
-  bool on_object_end(size_t size, Code&) { return stack.push_object(size), true; }
+  bool on_object_end(size_t size, Code&) { return stack.push_object(size), count(); }
   bool on_array_begin(Code&) { return true; }
-  bool on_array_end(size_t size, Code&) { return stack.push_array(size), true; }
+  bool on_array_end(size_t size, Code&) { return stack.push_array(size), count(); }
   bool on_key_part(json::string_view part, size_t, Code&) { return stack.push_chars(part), true; }
   bool on_key(json::string_view part, size_t, Code&) { return stack.push_key(part), true; }
   bool on_string_part(json::string_view part, size_t, Code&) { return stack.push_chars(part), true; }
-  bool on_string(json::string_view part, size_t, Code&) { return stack.push_string(part), true; }
+  bool on_string(json::string_view part, size_t, Code&) { return stack.push_string(part), count(); }
   bool on_number_part(json::string_view part, Code&) {
     number.append(part.data(), part.size());
     return true;
   }
   bool on_int64(int64_t value, json::string_view, Code&) {
     number.resize(1);
-    return stack.push_int64(value), true;
+    return stack.push_int64(value), count();
   }
   bool on_uint64(uint64_t value, json::string_view, Code&) {
     number.resize(1);
-    return stack.push_uint64(value), true;
+    return stack.push_uint64(value), count();
   }
   bool on_double(double, json::string_view part, Code&) {
     number.append(part.data(), part.size());
     stack.push_string(number);
     number.resize(1);
-    return true;
+    return count();
   }
-  bool on_bool(bool value, Code&) { return stack.push_bool(value), true; }
-  bool on_null(Code&) { return stack.push_null(), true; }
+  bool on_bool(bool value, Code&) { return stack.push_bool(value), count(); }
+  bool on_null(Code&) { return stack.push_null(), count(); }
   bool on_comment_part(json::string_view, Code&) { return true; }
   bool on_comment(json::string_view, Code&) { return true; }
+
+  static bool count() { return spend_work(1), true; }
 
   json::value_stack stack;
   std::string number{JsonParser::number_mark};  // as far as it is known
