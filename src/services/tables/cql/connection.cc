@@ -328,7 +328,7 @@ Task<void> Connection::run_request(std::unique_ptr<Work> work, Pipeline::Ticket 
   auto& message = work->request->message;
   // has_room() guessed what the requests before this one would answer.
   while (full()) co_await pipeline_.progress();
-  Ran ran{.begun = server_.executor_.now()};
+  Ran ran{.begun = server_.executor_.now(), .is_large = work->envelope.body.size() >= large_request_bytes};
   if (work->request->tracing) ran.trace = begin_trace(message);
   bool statement = true;
   if (pipeline_.closed()) {
@@ -341,7 +341,7 @@ Task<void> Connection::run_request(std::unique_ptr<Work> work, Pipeline::Ticket 
     co_await run_batch(*batch, stream, ran);
   } else {
     statement = false;
-    run_prepare(std::get<wire::Prepare>(message), stream, ran);
+    co_await run_prepare(std::get<wire::Prepare>(message), stream, ran);
   }
   if (ran.trace) end_trace(*ran.trace, message);
   auto& counters = server_.counters_;

@@ -23,11 +23,15 @@ struct Work {
   Result<wire::Request> request;
 };
 
+/// A shorter request takes about a millisecond at most to parse, plan and bind.
+inline constexpr size_t large_request_bytes = 16 << 10;
+
 /// What became of a statement.
 struct Ran {
   Instant begun;
   StatementKind kind = StatementKind::other;
   bool failed = true;
+  bool is_large = false;              // see QueryOptions
   std::unique_ptr<Trace> trace = {};  // null unless the request is traced
 };
 
@@ -76,11 +80,12 @@ class Connection final : private Recipient {
   Task<void> run_query(wire::Query& query, int16_t stream, Ran& ran);
   Task<void> run_execute(wire::Execute& request, int16_t stream, Ran& ran);
   Task<void> run_batch(wire::Batch& batch, int16_t stream, Ran& ran);
-  void run_prepare(const wire::Prepare& request, int16_t stream, Ran& ran);
+  Task<void> run_prepare(const wire::Prepare& request, int16_t stream, Ran& ran);
   Task<void> run_role_statement(const RoleStatement& statement, std::string_view keyspace, int16_t stream, Ran& ran);
   void audit_change(const Plan& plan, const Outcome& outcome) const;
   const Principal* principal() const { return principal_ ? &*principal_ : nullptr; }
   Answer<PreparedPtr> find_prepared(BytesView id);
+  Answer<std::vector<BatchEntry>> plan_batch(wire::Batch& batch);
   Answer<QueryOptions> options_for(const Plan& plan, wire::QueryParameters& parameters, int16_t stream, const Ran& ran);
   void describe_to_client(const Describe& statement, std::string_view keyspace, int16_t stream, Ran& ran);
   void deliver(Outcome&& outcome, int16_t stream, Ran& ran);

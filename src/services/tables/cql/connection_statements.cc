@@ -1,5 +1,6 @@
 #include <algorithm>
 
+#include "engine/runtime/slices.h"
 #include "services/tables/cql/answer.h"
 #include "services/tables/cql/connection.h"
 #include "services/tables/cql/describe.h"
@@ -13,18 +14,16 @@ using wire::CqlErrorCode;
 
 namespace {
 
-Answer<Statement> parse_text(std::string_view text) {
-  auto statement = parse(text);
-  if (!statement)
-    return std::unexpected(wire::ErrorResponse{CqlErrorCode::syntax_error, statement.error().message, {}});
-  return std::move(*statement);
-}
+wire::ErrorResponse syntax_error(const Error& error) { return {CqlErrorCode::syntax_error, error.message, {}}; }
 
 Duration limit_of(const Plan& plan, const CqlServerOptions& options) {
   if (plan.is_select()) return options.read_timeout;
   return std::holds_alternative<std::shared_ptr<const SchemaPlan>>(plan.body) ? options.schema_timeout
                                                                               : options.write_timeout;
 }
+
+/// The timeout of a large request begins when it is planned.
+Instant timed_from(const Ran& ran, const Executor& executor) { return ran.is_large ? executor.now() : ran.begun; }
 
 StatementKind kind_of(const Plan& plan) {
   if (plan.is_select()) return StatementKind::read;
@@ -74,9 +73,10 @@ Answer<QueryOptions> Connection::options_for(const Plan& plan, wire::QueryParame
   options.paging_state = parameters.paging_state;
   options.timestamp_us = parameters.timestamp_us;
   options.now_in_seconds = parameters.now_in_seconds;
-  options.deadline = ran.begun + limit_of(plan, server_.options_);
+  options.deadline = timed_from(ran, server_.executor_) + limit_of(plan, server_.options_);
   options.read_limit = server_.options_.read_timeout;
   options.recipient = this;
+  options.is_large = ran.is_large;
   options.version = version();
   options.stream = stream;
   options.principal = principal();
@@ -87,16 +87,20 @@ Answer<QueryOptions> Connection::options_for(const Plan& plan, wire::QueryParame
 // Inlined, the frames of run_query() and run_batch() would make that of every request too large for FrameMemory.
 [[gnu::noinline]] Task<void> Connection::run_query(wire::Query& query, int16_t stream, Ran& ran) {
   const std::string keyspace(query.parameters.keyspace.value_or(keyspace_));
-  auto statement = parse_text(query.text);
-  if (!statement) co_return reply(std::move(statement.error()), stream, ran);
+  Result<Statement> statement;
+  co_await in_slices_if(ran.is_large, [&] { statement = parse(query.text); });
+  if (!statement) co_return reply(syntax_error(statement.error()), stream, ran);
   // Statements about roles may hold passwords, and so may those that cannot be parsed.
   if (ran.trace && !std::holds_alternative<RoleStatement>(statement->body))
     trace_statement(*ran.trace, query.text, "Parsed the statement");
-  if (auto* description = std::get_if<Describe>(&statement->body))
+  if (auto* description = std::get_if<Describe>(&statement->body)) {
+    co_await long_turn();
     co_return describe_to_client(*description, keyspace, stream, ran);
+  }
   if (auto* roles = std::get_if<RoleStatement>(&statement->body))
     co_return co_await run_role_statement(*roles, keyspace, stream, ran);
-  auto plan = make_plan(*statement, keyspace, server_.statements_.catalog());
+  Answer<PlanPtr> plan;
+  co_await in_slices_if(ran.is_large, [&] { plan = make_plan(*statement, keyspace, server_.statements_.catalog()); });
   if (!plan) co_return reply(std::move(plan.error()), stream, ran);
   ran.kind = kind_of(**plan);
   auto options = options_for(**plan, query.parameters, stream, ran);
@@ -124,19 +128,21 @@ Task<void> Connection::run_role_statement(const RoleStatement& statement, std::s
   deliver(co_await server_.roles_.execute(statement, std::move(request)), stream, ran);
 }
 
-void Connection::run_prepare(const wire::Prepare& request, int16_t stream, Ran& ran) {
+[[gnu::noinline]] Task<void> Connection::run_prepare(const wire::Prepare& request, int16_t stream, Ran& ran) {
   std::string keyspace(request.keyspace.value_or(keyspace_));
-  auto statement = parse_text(request.text);
-  if (!statement) return reply(std::move(statement.error()), stream, ran);
+  Result<Statement> statement;
+  co_await in_slices_if(ran.is_large, [&] { statement = parse(request.text); });
+  if (!statement) co_return reply(syntax_error(statement.error()), stream, ran);
   if (std::holds_alternative<Describe>(statement->body))
-    return reply(invalid("DESCRIBE statements cannot be prepared").error(), stream, ran);
+    co_return reply(invalid("DESCRIBE statements cannot be prepared").error(), stream, ran);
   // What is prepared can be read in system.prepared_statements, and these may hold passwords.
   if (std::holds_alternative<RoleStatement>(statement->body))
-    return reply(invalid("Statements about roles cannot be prepared").error(), stream, ran);
+    co_return reply(invalid("Statements about roles cannot be prepared").error(), stream, ran);
   if (ran.trace) trace_statement(*ran.trace, request.text, "Parsed the statement");
   if (is_fully_qualified(*statement)) keyspace.clear();
-  auto plan = make_plan(*statement, keyspace, server_.statements_.catalog());
-  if (!plan) return reply(std::move(plan.error()), stream, ran);
+  Answer<PlanPtr> plan;
+  co_await in_slices_if(ran.is_large, [&] { plan = make_plan(*statement, keyspace, server_.statements_.catalog()); });
+  if (!plan) co_return reply(std::move(plan.error()), stream, ran);
   auto prepared = server_.prepared_.put(std::move(keyspace), std::string(request.text), std::move(*plan));
   reply(wire::Prepared{prepared->id, prepared->result_metadata_id, prepared->plan->bind_markers,
                        prepared->plan->partition_key_indexes, prepared->plan->result},
@@ -158,6 +164,7 @@ Task<void> Connection::run_execute(wire::Execute& request, int16_t stream, Ran& 
   if (!prepared) co_return reply(std::move(prepared.error()), stream, ran);
   const PreparedStatement& statement = **prepared;
   ran.kind = kind_of(*statement.plan);
+  ran.is_large |= statement.text.size() >= large_request_bytes;
   if (ran.trace) trace_statement(*ran.trace, statement.text, "Found the prepared statement");
   auto options = options_for(*statement.plan, request.parameters, stream, ran);
   if (!options) co_return reply(std::move(options.error()), stream, ran);
@@ -174,8 +181,8 @@ Task<void> Connection::run_execute(wire::Execute& request, int16_t stream, Ran& 
   deliver(std::move(outcome), stream, ran);
 }
 
-[[gnu::noinline]] Task<void> Connection::run_batch(wire::Batch& batch, int16_t stream, Ran& ran) {
-  ran.kind = StatementKind::batch;
+/// It may give way.
+Answer<std::vector<BatchEntry>> Connection::plan_batch(wire::Batch& batch) {
   const std::string keyspace(batch.keyspace.value_or(keyspace_));
   std::vector<BatchEntry> entries;
   entries.reserve(batch.statements.size());
@@ -186,32 +193,37 @@ Task<void> Connection::run_execute(wire::Execute& request, int16_t stream, Ran& 
     if (before && before->prepared && statement.prepared && before->text_or_id == statement.text_or_id) {
       plan = entries.back().plan;
     } else if (statement.prepared) {
-      auto prepared = find_prepared(statement.text_or_id);
-      if (!prepared) co_return reply(std::move(prepared.error()), stream, ran);
-      plan = (*prepared)->plan;
+      TRY(const PreparedPtr prepared, find_prepared(statement.text_or_id));
+      plan = prepared->plan;
     } else {
-      auto made = make_plan(statement.text_or_id, keyspace, server_.statements_.catalog());
-      if (!made) co_return reply(std::move(made.error()), stream, ran);
-      plan = std::move(*made);
+      TRY(plan, make_plan(statement.text_or_id, keyspace, server_.statements_.catalog()));
       user_type_bytes += plan->user_type_bytes;
       if (user_type_bytes > user_type_bytes_max)
-        co_return reply(
-            invalid("The user types of a batch's markers expand to more than {} bytes", user_type_bytes_max).error(),
-            stream, ran);
+        return invalid("The user types of a batch's markers expand to more than {} bytes", user_type_bytes_max);
     }
     entries.push_back({std::move(plan), std::move(statement.values)});
+    spend_work(1);
   }
+  return entries;
+}
+
+[[gnu::noinline]] Task<void> Connection::run_batch(wire::Batch& batch, int16_t stream, Ran& ran) {
+  ran.kind = StatementKind::batch;
+  Answer<std::vector<BatchEntry>> entries;
+  co_await in_slices_if(ran.is_large, [&] { entries = plan_batch(batch); });
+  if (!entries) co_return reply(std::move(entries.error()), stream, ran);
   QueryOptions options;
+  options.is_large = ran.is_large;
   options.consistency = batch.consistency;
   options.serial_consistency = batch.serial_consistency;
   options.timestamp_us = batch.timestamp_us;
   options.now_in_seconds = batch.now_in_seconds;
-  options.deadline = ran.begun + server_.options_.write_timeout;
+  options.deadline = timed_from(ran, server_.executor_) + server_.options_.write_timeout;
   options.version = version();
   options.stream = stream;
   options.principal = principal();
   options.trace = ran.trace.get();
-  deliver(co_await server_.statements_.execute_batch(batch.type, std::move(entries), std::move(options)), stream, ran);
+  deliver(co_await server_.statements_.execute_batch(batch.type, std::move(*entries), std::move(options)), stream, ran);
 }
 
 void Connection::describe_to_client(const Describe& statement, std::string_view keyspace, int16_t stream, Ran& ran) {

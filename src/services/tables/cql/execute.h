@@ -56,6 +56,8 @@ struct QueryOptions {
   Recipient* recipient = nullptr;
   /// Null unless the request is traced. Must outlive the execution.
   tables::Trace* trace = nullptr;
+  /// Its text or its values are so long that they are processed in slices.
+  bool is_large = false;
 
   // How rows are written.
   wire::Version version = wire::Version::v4;
@@ -129,7 +131,8 @@ class StatementExecutor {
   Task<Outcome> select(const Plan& plan, const QueryOptions& options);
   Task<Outcome> write(const Plan& plan, const QueryOptions& options);
   Task<Outcome> read_and_write(const WritePlan& statement, const QueryOptions& options);
-  Task<Outcome> store(Answer<std::vector<tables::TableMutation>> mutations, bool logged, const QueryOptions& options);
+  Task<Outcome> store(Answer<std::vector<tables::TableMutation>> mutations, bool logged, const QueryOptions& options,
+                      Instant deadline);
   Task<Outcome> batch(const Plan& plan, const QueryOptions& options);
   Task<Outcome> write_batch(const BatchPlan& batch, std::vector<BoundWrite> writes, const QueryOptions& options);
   Task<Outcome> write_conditionally(std::vector<BoundWrite> writes, bool is_batch, const QueryOptions& options);

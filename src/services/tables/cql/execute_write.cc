@@ -1,3 +1,4 @@
+#include "engine/runtime/slices.h"
 #include "services/tables/cql/execute.h"
 #include "services/tables/cql/tracing.h"
 #include "services/tables/cql/warnings.h"
@@ -15,6 +16,7 @@ class WriteRun {
     functions_.now_us = executor.next_timestamp_us();
     timestamp_us_ = options.timestamp_us.value_or(functions_.now_us);
     functions_.random = &executor.random_;
+    if (options.is_large) began_ = executor.clock_.now();
   }
 
   Bindings bindings(std::span<const wire::Value> values) { return {values, functions_, arena_}; }
@@ -28,12 +30,14 @@ class WriteRun {
     TRY_STATUS(builder.prepare());
     return builder.apply(mutations_);
   }
-  /// The same of one that reads first.
+  /// The same in slices, also of one that reads first.
   Task<Answer<void>> read_and_add(const WritePlan& plan, std::span<const wire::Value> values) {
     const Bindings bound = bindings(values);
     const WriteContext context = write_context();
     WriteBuilder builder(plan, bound, context);
-    CO_TRY_STATUS(builder.prepare());
+    Answer<void> done;
+    co_await in_slices([&] { done = builder.prepare(); });
+    CO_TRY_STATUS(std::move(done));
     for (const WriteBuilder::Read& read : builder.reads()) {
       tables::ReadCommand command;
       command.table = plan.table->number;
@@ -52,23 +56,36 @@ class WriteRun {
       const bool has_row = partition != nullptr && !partition->rows.empty();
       CO_TRY_STATUS(answer(builder.add_read(read, partition, has_row ? &partition->rows.front() : nullptr)));
     }
-    co_return builder.apply(mutations_);
+    co_await in_slices([&] { done = builder.apply(mutations_); });
+    co_return done;
+  }
+  /// Adds the first of the writes, up to one that reads first, and removes them from the span.
+  Answer<void> add_leading(std::span<const BoundWrite>& writes) {
+    for (; !writes.empty() && !writes.front().plan->reads(); writes = writes.subspan(1))
+      TRY_STATUS(add_at_once(*writes.front().plan, writes.front().values));
+    return {};
   }
 
   Answer<std::vector<tables::TableMutation>> take() { return mutations_.take(); }
   /// Stores the changes. The run need not outlive the task.
-  Task<Outcome> store() { return executor_.store(mutations_.take(), false, options_); }
+  Task<Outcome> store() { return executor_.store(mutations_.take(), false, options_, deadline()); }
   /// The same for a batch, whose answer may carry warnings. The run must outlive the task.
   Task<Outcome> store_batch(bool logged) {
-    auto mutations = mutations_.take();
+    Answer<std::vector<tables::TableMutation>> mutations;
+    co_await in_slices_if(options_.is_large, [&] { mutations = mutations_.take(); });
     std::vector<std::string> warnings;
     if (mutations) warnings = batch_warnings(*mutations, logged);
-    Outcome outcome = co_await executor_.store(std::move(mutations), logged, options_);
+    Outcome outcome = co_await executor_.store(std::move(mutations), logged, options_, deadline());
     outcome.warnings = std::move(warnings);
     co_return outcome;
   }
 
  private:
+  /// The time in which a large request has given way to others is not taken from its replicas.
+  Instant deadline() const {
+    if (!options_.is_large || options_.deadline == Instant::never()) return options_.deadline;
+    return options_.deadline + (executor_.clock_.now() - began_);
+  }
   WriteContext write_context() const {
     return {timestamp_us_, options_.now_s(functions_.now_us), [this] { return executor_.next_timestamp_us(); },
             &executor_.random_};
@@ -79,6 +96,7 @@ class WriteRun {
 
   StatementExecutor& executor_;
   const QueryOptions& options_;
+  Instant began_;  // of a large request
   int64_t timestamp_us_ = 0;
   FunctionContext functions_;
   Arena arena_;
@@ -92,7 +110,7 @@ static std::optional<wire::ErrorResponse> check_write_level(wire::Consistency co
 }
 
 Task<Outcome> StatementExecutor::store(Answer<std::vector<tables::TableMutation>> mutations, bool logged,
-                                       const QueryOptions& options) {
+                                       const QueryOptions& options, Instant deadline) {
   if (!mutations) co_return Outcome{std::move(mutations.error()), {}};
   const Consistency consistency = options.consistency;
   if (mutations->empty()) co_return Outcome{wire::VoidResult(), {}};
@@ -100,12 +118,11 @@ Task<Outcome> StatementExecutor::store(Answer<std::vector<tables::TableMutation>
   if (options.trace != nullptr) trace_mutations(*options.trace, *mutations, catalog_.schema.cluster());
   if (mutations->size() == 1) {
     auto& only = mutations->front();
-    auto written =
-        co_await tables_.write(std::move(only.table), std::move(only.mutation), consistency, options.deadline);
+    auto written = co_await tables_.write(std::move(only.table), std::move(only.mutation), consistency, deadline);
     if (!written) co_return Outcome{to_error(written.error(), wire::WriteType::simple), {}};
     co_return Outcome{wire::VoidResult(), {}};
   }
-  auto written = co_await tables_.write_batch(std::move(*mutations), logged, consistency, options.deadline);
+  auto written = co_await tables_.write_batch(std::move(*mutations), logged, consistency, deadline);
   if (!written) {
     const auto type = logged ? wire::WriteType::batch : wire::WriteType::unlogged_batch;
     co_return Outcome{to_error(written.error(), type), {}};
@@ -119,7 +136,7 @@ Task<Outcome> StatementExecutor::write(const Plan& plan, const QueryOptions& opt
   if (statement.is_conditional()) return write_conditionally({{&statement, options.values}}, false, options);
   if (auto error = check_write_level(options.consistency)) return finished(Outcome{std::move(*error), {}});
   if (statement.of_counters) return write_counters({{&statement, options.values}}, options);
-  if (statement.reads()) return read_and_write(statement, options);
+  if (statement.reads() || options.is_large) return read_and_write(statement, options);
   WriteRun run(*this, options);
   if (auto added = run.add_at_once(statement, options.values); !added)
     return finished(Outcome{std::move(added.error()), {}});
@@ -189,8 +206,14 @@ Task<Outcome> StatementExecutor::write_batch(const BatchPlan& batch, std::vector
       run.set_timestamp(load_big_endian<int64_t>(value->bytes.data()));
     }
   }
-  for (const auto& [write, values] : writes) {
-    auto added = write->reads() ? co_await run.read_and_add(*write, values) : run.add_at_once(*write, values);
+  for (std::span<const BoundWrite> rest = writes; !rest.empty();) {
+    Answer<void> added;
+    if (const auto& [write, values] = rest.front(); write->reads()) {
+      added = co_await run.read_and_add(*write, values);
+      rest = rest.subspan(1);
+    } else {
+      co_await in_slices_if(options.is_large, [&] { added = run.add_leading(rest); });
+    }
     if (!added) co_return Outcome{std::move(added.error()), {}};
   }
   co_return co_await run.store_batch(batch.kind == Batch::Kind::logged);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 
+#include "engine/base/work.h"
 #include "services/tables/language/literal.h"
 
 namespace asterism::cql {
@@ -207,6 +208,7 @@ Answer<Expression> ExpressionMaker::make_collection(const Term& term, const Rece
   made.type = type;
   made.what = receiver.name;
   made.literal = term.kind;
+  made.items.reserve(term.items.size());
   for (size_t i = 0; i < term.items.size(); ++i) {
     Receiver item{receiver.table, receiver.name, arguments[i % arguments.size()]};
     if (type.kind() == TypeKind::map) {
@@ -269,6 +271,7 @@ Answer<Expression> ExpressionMaker::make_call(const Term& term, const Receiver& 
 }
 
 Answer<Expression> ExpressionMaker::make(const Term& term, const Receiver& receiver) {
+  spend_work(2);
   Expression made;
   made.type = receiver.type;
   made.what = receiver.name;

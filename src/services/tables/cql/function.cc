@@ -4,6 +4,7 @@
 #include <cmath>
 #include <limits>
 
+#include "engine/base/work.h"
 #include "services/tables/language/literal.h"
 #include "services/tables/language/number.h"
 
@@ -141,6 +142,8 @@ Answer<MaybeBytes> cast_time(TypeKind from, TypeKind to, BytesView value) {
 
 Answer<void> FunctionContext::charge(size_t bytes) const {
   constexpr size_t step_bytes = 32;  // a step takes time even where its value is empty
+  constexpr size_t bytes_per_work = 32;
+  spend_work((step_bytes + bytes) / bytes_per_work);
   work_bytes += step_bytes + bytes;
   if (work_bytes <= work_bytes_max) return {};
   return invalid("The expressions of this statement process more than {} bytes at once", work_bytes_max);

@@ -4,6 +4,7 @@
 #include <cmath>
 
 #include "engine/base/ascii.h"
+#include "engine/base/work.h"
 #include "services/tables/language/literal.h"
 
 namespace asterism::cql {
@@ -120,6 +121,7 @@ Answer<void> print_json_fields(const DataType& type, BytesView value, std::strin
 }  // namespace
 
 Answer<void> print_json(const DataType& type, MaybeView value, std::string& out) {
+  spend_work(1);
   TRY_STATUS(check_computed_size(out.size()));
   if (!value) {
     out += "null";

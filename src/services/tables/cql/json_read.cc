@@ -92,6 +92,7 @@ class JsonConverter {
     if (type.is_vector() && array.size() != type.dimension())
       return invalid("List had incorrect size: expected {} but given {}", type.dimension(), array.size());
     std::vector<MaybeBytes> items;
+    items.reserve(array.size());
     for (size_t i = 0; i < array.size(); ++i) {
       TRY(MaybeBytes item, convert(types[i % types.size()], array[i]));
       if (!item && !tuple) return invalid("Invalid null element in {}", to_string(type.kind()));

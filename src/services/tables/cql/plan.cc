@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "engine/base/work.h"
 #include "services/tables/cql/plan_schema.h"
 #include "services/tables/cql/plan_select.h"
 #include "services/tables/cql/plan_write.h"
@@ -52,6 +53,13 @@ class Planner {
     if (std::ranges::find(plan_->needs, made) == plan_->needs.end()) plan_->needs.push_back(std::move(made));
   }
 
+  /// On a fiber they are copied, since the schema may change while it gives way.
+  const tables::UserTypes& types_of(const std::string& keyspace) {
+    const tables::UserTypes& types = catalog_.schema.types(keyspace);
+    if (thread_work.suspendable == nullptr) return types;
+    return copied_types_.try_emplace(keyspace, types).first->second;
+  }
+
   Answer<Target> resolve(const QualifiedName& name, Permission permission) {
     TRY(std::string keyspace, resolve_keyspace(name));
     Target target;
@@ -65,7 +73,7 @@ class Planner {
     }
     const std::string& guarded = target.table->base.empty() ? name.name : target.table->base;
     if (!is_read_by_everybody(keyspace, name.name)) need(permission, table_resource(keyspace, guarded));
-    specs_.set_user_types(catalog_.schema.types(keyspace));
+    specs_.set_user_types(types_of(keyspace));
     plan_->keyspace = std::move(keyspace);
     plan_->table = name.name;
     return target;
@@ -82,7 +90,9 @@ class Planner {
   Answer<void> make(const Select& select) {
     TRY(Target target, resolve(select.table, Permission::read));
     TRY(auto planned, plan_select(select, target.table, target.virtual_table, specs_));
+    plan_->result.columns.reserve(planned->selections.size());
     for (const Selection& selection : planned->selections) {
+      spend_work(1);
       TRY(wire::WireType type, specs_.expand(selection.type));
       plan_->result.columns.push_back({target.table->keyspace, target.table->name, selection.name, std::move(type)});
     }
@@ -252,6 +262,7 @@ class Planner {
   const Statement& statement_;
   std::string keyspace_;
   const Catalog& catalog_;
+  std::map<std::string, tables::UserTypes> copied_types_;  // by keyspace
   MarkerSpecs specs_;
   std::shared_ptr<Plan> plan_ = std::make_shared<Plan>();
 };

@@ -77,6 +77,7 @@ struct Plan {
 using PlanPtr = std::shared_ptr<const Plan>;
 
 /// `keyspace`: the session's, or empty. Errors: those that Cassandra gives for a statement that it refuses to prepare.
+/// On a fiber it gives way, and the plan may be outdated when it is returned.
 Answer<PlanPtr> make_plan(const Statement& statement, std::string_view keyspace, const Catalog& catalog);
 
 /// Parses as well; errors of the parser are SyntaxException.

@@ -45,6 +45,7 @@ class SelectPlanner {
         plan_->selections.push_back(maker.column(column));
       }
     }
+    plan_->selections.reserve(select_.selectors.size());
     for (const Selector& selector : select_.selectors) {
       TRY(Selection made, maker.make_top(selector));
       plan_->selections.push_back(std::move(made));

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "engine/runtime/slices.h"
 #include "services/tables/cql/selection_value.h"
 #include "services/tables/cql/tracing.h"
 #include "services/tables/cql/warnings.h"
@@ -22,6 +23,8 @@ constexpr uint32_t internal_page_rows = 5000;
 constexpr uint32_t least_search_rows = 16;
 /// What may wait for the next stage: answers that many requests hold meanwhile must not fill the memory.
 constexpr size_t small_page_bytes = 4096;
+/// Its rows are evaluated in slices.
+constexpr size_t large_page_bytes = 64 << 10;
 /// Then others get the core: each may be short, of many keys.
 constexpr uint32_t reads_in_turn = 16;
 /// Other requests also get the core after a page whose expressions did this much work.
@@ -61,7 +64,9 @@ SelectRun::SelectRun(StatementExecutor& executor, const Plan& plan, const QueryO
 
 Task<Outcome> StatementExecutor::select(const Plan& plan, const QueryOptions& options) {
   SelectRun run(*this, plan, options);
-  if (auto prepared = run.prepare(); !prepared) co_return Outcome{std::move(prepared.error()), {}};
+  Answer<void> prepared;
+  co_await in_slices_if(options.is_large, [&] { prepared = run.prepare(); });
+  if (!prepared) co_return Outcome{std::move(prepared.error()), {}};
   if (auto done = co_await run.read_all(); !done) co_return Outcome{std::move(done.error()), {}};
   co_return run.finish();
 }
@@ -271,10 +276,13 @@ Task<Answer<void>> SelectRun::read_all() {
           co_await options_.recipient->taken();
         }
       }
+      if (plan_.virtual_table != nullptr) co_await yield_now();  // it builds all its rows for each page
       auto page = co_await read(command);
       if (first && page && page->storage.size() <= small_page_bytes) co_await next_stage();
       if (!page) co_return std::unexpected(to_error(page.error(), std::nullopt));
-      auto consumed = consume(*page);
+      Answer<Flow> consumed;
+      const bool is_large = options_.is_large || page->storage.size() >= large_page_bytes;
+      co_await in_slices_if(is_large, [&] { consumed = consume(*page); });
       if (!consumed) co_return std::unexpected(std::move(consumed.error()));
       flow = *consumed;
       if (flow == Flow::stop) break;

@@ -1,6 +1,7 @@
 #include "services/tables/cql/selection.h"
 
 #include "engine/base/utf8.h"
+#include "engine/base/work.h"
 
 namespace asterism::cql {
 
@@ -41,6 +42,7 @@ Answer<Selection> SelectionMaker::make_top(const Selector& selector) {
 }
 
 Answer<Selection> SelectionMaker::make(const Selector& selector, const DataType* wanted) {
+  spend_work(2);
   switch (selector.kind) {
     case Selector::Kind::column: {
       TRY(const Column* found, find_column(table_, selector.name));

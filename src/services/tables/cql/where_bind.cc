@@ -5,6 +5,7 @@
 #include <set>
 
 #include "engine/base/hash.h"
+#include "engine/base/work.h"
 #include "services/tables/cql/where.h"
 #include "services/tables/replica/partition.h"
 
@@ -109,6 +110,7 @@ Answer<void> partition_keys(const WherePlan& where, const Bindings& bindings, Pa
     TRY(Alternatives values, evaluate(condition, bindings));
     // Values that compare equal may differ as keys, as 1.0 and 1.00 do.
     std::ranges::sort(values, [&](const auto& a, const auto& b) {
+      spend_work(1);
       const int order = compare(condition.column().type, a[0], b[0]);
       return order != 0 ? order < 0 : a[0] < b[0];
     });

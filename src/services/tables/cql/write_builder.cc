@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <unordered_map>
 
+#include "engine/base/work.h"
 #include "services/tables/cql/json_read.h"
 #include "services/tables/cql/operator_functions.h"
 
@@ -20,15 +21,23 @@ using Kind = ColumnChange::Kind;
 namespace {
 
 constexpr int64_t max_ttl_s = 20LL * 365 * 24 * 3600;
+constexpr uint64_t row_work = 5, encoded_bytes_per_work = 64;
+
+Answer<void> check_mutation_size(const Mutation& mutation) {
+  const size_t size = mutation.encoded().size();
+  if (size <= Mutation::max_bytes) return {};
+  return invalid("Mutation of {} bytes is too large for the maximum size of {}", size, Mutation::max_bytes);
+}
 
 void put_in_order(Row& row) {
   std::ranges::sort(row.collections, {}, &tables::CollectionDeletion::column);
   const auto in_order = [](const Cell& a, const Cell& b) { return !before(a, b); };
   if (std::ranges::adjacent_find(row.cells, in_order) == row.cells.end()) return;
-  std::ranges::sort(row.cells, tables::before);
+  std::ranges::sort(row.cells, tables::before, counting(std::identity()));
   // A statement that writes one place twice has written what merging would leave.
   std::vector<Cell> cells;
   for (const Cell& cell : row.cells) {
+    spend_work(1);
     if (!cells.empty() && same_place(cells.back(), cell)) {
       cells.back() = Cell(reconcile(cells.back(), cell));
     } else {
@@ -52,6 +61,7 @@ std::vector<TableMutation> join_partitions(std::vector<TableMutation> mutations)
   std::unordered_map<Bytes, size_t> places;
   std::vector<TableMutation> joined;
   for (TableMutation& each : mutations) {
+    spend_work(2);
     const auto [place, is_new] = places.try_emplace(Bytes(each.mutation.partition()), joined.size());
     if (is_new)
       joined.push_back(std::move(each));
@@ -72,11 +82,7 @@ Mutation& MutationSet::of(const TablePtr& table, const PartitionKey& key) {
 Answer<std::vector<tables::TableMutation>> MutationSet::take() {
   std::erase_if(mutations_, [](const TableMutation& each) { return each.mutation.empty(); });
   if (mutations_.size() > 1 && may_share_partitions(mutations_)) mutations_ = join_partitions(std::move(mutations_));
-  for (const auto& [table, mutation] : mutations_) {
-    const size_t size = mutation.encoded().size();
-    if (size > Mutation::max_bytes)
-      return invalid("Mutation of {} bytes is too large for the maximum size of {}", size, Mutation::max_bytes);
-  }
+  for (const auto& [table, mutation] : mutations_) TRY_STATUS(check_mutation_size(mutation));
   return std::move(mutations_);
 }
 
@@ -224,7 +230,10 @@ Answer<void> WriteBuilder::apply_rows(Mutation& mutation, const PartitionKey& ke
       target.row.marker.column = 0;
     }
     TRY_STATUS(fill(false, target));
+    const size_t bytes_before = mutation.encoded().size();
     if (!target.row.empty()) mutation.add_row(clustering, target.row);
+    spend_work(row_work + (mutation.encoded().size() - bytes_before) / encoded_bytes_per_work);
+    TRY_STATUS(check_mutation_size(mutation));
   }
   return {};
 }
@@ -437,6 +446,7 @@ void WriteBuilder::add_items(const ColumnChange& change, BytesView value, Target
   // What is put in front gets negative times: the later, the further in front.
   if (change.kind == Kind::prepend) time_us = -time_us;
   for (size_t i = 0; i < items.size(); ++i) {
+    spend_work(1);
     Cell made = cell(column);
     made.has_path = true;
     const BytesView item = items[i].value_or(BytesView());
@@ -473,12 +483,16 @@ std::vector<Cell> WriteBuilder::list_elements(const Column& column, const Target
 
 Answer<void> WriteBuilder::remove_from_list(const ColumnChange& change, BytesView value, Target& target) {
   const Column& column = *change.column;
-  const auto unwanted = split_collection(column.type, value);
+  const auto is_less = [&](BytesView a, BytesView b) {
+    spend_work(1);
+    return compare(column.type.element(), a, b) < 0;
+  };
+  std::vector<BytesView> unwanted;
+  for (const MaybeView& item : split_collection(column.type, value))
+    if (item) unwanted.push_back(*item);
+  std::ranges::sort(unwanted, is_less);
   for (const Cell& stored : list_elements(column, target)) {
-    const bool remove = std::ranges::any_of(unwanted, [&](const MaybeView& item) {
-      return item && compare(column.type.element(), *item, stored.value) == 0;
-    });
-    if (!remove) continue;
+    if (!std::ranges::binary_search(unwanted, stored.value, is_less)) continue;
     Cell removed = tombstone(column);
     removed.has_path = true;
     removed.path = stored.path;

@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <array>
 
+#include "engine/base/work.h"
+
 namespace asterism::cql {
 
 namespace {
@@ -121,6 +123,8 @@ Token Lexer::take(Token token, Token::Kind kind, size_t size) {
   token.kind = kind;
   token.text = text_.substr(offset_, size);
   offset_ += token.text.size();
+  constexpr size_t scanned_bytes_per_work = 64;
+  spend_work(1 + token.text.size() / scanned_bytes_per_work);
   return token;
 }
 

@@ -5,6 +5,7 @@
 #include <charconv>
 
 #include "engine/base/calendar.h"
+#include "engine/base/work.h"
 #include "services/tables/language/duration.h"
 #include "services/tables/language/number.h"
 #include "services/tables/language/parser.h"
@@ -365,6 +366,8 @@ Result<Bytes> not_constant(const Term& term, std::string_view what) {
 }  // namespace
 
 Result<Bytes> to_bytes(const DataType& type, const Term& term, std::string_view what) {
+  constexpr size_t converted_bytes_per_work = 64;
+  spend_work(1 + term.text.size() / converted_bytes_per_work);
   switch (term.kind) {
     case Term::Kind::null:
     case Term::Kind::marker:

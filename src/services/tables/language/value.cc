@@ -5,6 +5,7 @@
 #include <numeric>
 
 #include "engine/base/utf8.h"
+#include "engine/base/work.h"
 #include "services/tables/language/duration.h"
 #include "services/tables/language/number.h"
 #include "services/tables/language/type.h"
@@ -56,6 +57,7 @@ Status validate_collection(const DataType& type, BytesView value) {
   if (count < 0) return fail(ErrorCode::invalid_argument, "The data cannot be deserialized as a {}", name);
   ByteReader in(value.substr(4));
   for (int32_t i = 0; i < count; ++i) {
+    spend_work(1);
     for (size_t part = 0; part < each; ++part) {
       if (in.remaining() < 4) return fail(ErrorCode::invalid_argument, "Not enough bytes to read a {}", name);
       auto size = static_cast<int32_t>(in.u32_be());
@@ -229,7 +231,9 @@ void append_element(ByteWriter& out, BytesView element) {
 Bytes normalize_collection(const DataType& type, BytesView value) {
   Elements in(value);
   std::vector<std::pair<Bytes, Bytes>> elements;
+  elements.reserve(std::min(static_cast<size_t>(std::max(in.count(), 0)), value.size() / sizeof(int32_t)));
   for (int32_t i = 0; i < in.count() && !in.at_end(); ++i) {
+    spend_work(1);
     Bytes first = normalize(type.arguments()[0], in.next());
     Bytes second = type.kind() == TypeKind::map ? normalize(type.value(), in.next()) : Bytes();
     elements.emplace_back(std::move(first), std::move(second));
@@ -238,6 +242,7 @@ Bytes normalize_collection(const DataType& type, BytesView value) {
   std::iota(order.begin(), order.end(), size_t{0});
   if (type.kind() != TypeKind::list) {
     auto by_key = [&](size_t a, size_t b) {
+      spend_work(1);
       int difference = compare(type.key(), elements[a].first, elements[b].first);
       return difference != 0 ? difference < 0 : a > b;
     };
@@ -250,6 +255,7 @@ Bytes normalize_collection(const DataType& type, BytesView value) {
   ByteWriter out(result);
   out.u32_be(static_cast<uint32_t>(order.size()));
   for (size_t i : order) {
+    spend_work(1);
     append_element(out, elements[i].first);
     if (type.kind() == TypeKind::map) append_element(out, elements[i].second);
   }

@@ -89,9 +89,11 @@ static void to_proto(const Table& table, pb::Table& out) {
 }
 
 static std::vector<uint32_t> dropped_ids(const Table& table) {
-  std::vector<uint32_t> dropped;
+  std::vector<uint32_t> present, dropped;
+  for (const Column& column : table.columns) present.push_back(column.id);
+  std::ranges::sort(present);
   for (uint32_t id = 1; id < table.next_column; ++id)
-    if (table.find(id) == nullptr) dropped.push_back(id);
+    if (!std::ranges::binary_search(present, id)) dropped.push_back(id);
   return dropped;
 }
 
