@@ -12,6 +12,8 @@ class Line {
   /// With `keeps_abandoned` it has a planted bug.
   explicit Line(bool keeps_abandoned) : keeps_abandoned_(keeps_abandoned) {}
 
+  bool is_empty() const { return turns_.empty(); }
+
   /// A task's place in the line, which it leaves however it ends.
   class Turn {
    public:

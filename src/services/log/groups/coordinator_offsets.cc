@@ -90,6 +90,7 @@ OffsetsAnswer Coordinator::gather(const CommitRequest& request, LogError error, 
     auto& answered = response.topics.emplace_back();
     answered.name = asked.name;
     const Topic* topic = topics_.find(asked.name);
+    answered.partitions.reserve(asked.partitions.size());
     for (auto& each : asked.partitions) {
       auto& result = answered.partitions.emplace_back();
       result.index = each.index;
@@ -207,6 +208,7 @@ Status Coordinator::read_named_offsets(std::string_view id, OffsetsAnswer& respo
     const Topic* topic = topics_.find(answered.name);
     if (topic == nullptr) continue;
     for (auto& each : answered.partitions) {
+      if (static_cast<size_t>(each.index) >= topic->partitions.size()) continue;
       TRY(auto offset, stored_.offset(id, {topic->id, each.index}));
       if (offset) each = answer_with(std::move(*offset));
     }

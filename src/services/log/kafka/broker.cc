@@ -66,6 +66,22 @@ Status check_stored(const ProduceResponse& response) {
   return {};
 }
 
+Task<void> decode_in_turn(Client& client, std::move_only_function<void()> decode_request) {
+  const log::Line::Turn turn(client.decoded_requests);
+  while (!turn.has_come()) co_await turn.wait();
+  co_await in_slices(std::move(decode_request));
+}
+
+/// Requests begin in their order, also where one gives way here.
+template <class Request>
+MaybeInSlices decode_into(Result<Request>& request, Client& client, BytesView body, int16_t version) {
+  const auto decode_request = [&request, body, version] { request = decode<Request>(body, version); };
+  if (body.size() >= large_request_bytes || !client.decoded_requests.is_empty())
+    return MaybeInSlices(decode_in_turn(client, decode_request));
+  decode_request();
+  return {};
+}
+
 }  // namespace
 
 Broker::Broker(log::PartitionedLog& log) : log_(log), memory_(log::third_of_memory(log.context())) {}
@@ -96,20 +112,30 @@ Error error_of(const asterism::Error& error) {
 
 template <class Request>
 Task<Result<Buffers>> Broker::answer(Client& client, const RequestHeader& header, BytesView body) {
-  CO_TRY(Request request, decode<Request>(body, header.api_version));
-  auto response = co_await serve(client, std::move(request), header.api_version);
-  co_return count_and_frame(context().traffic, client, header, response);
+  Result<Request> request;
+  co_await decode_into(request, client, body, header.api_version);
+  if (!request) co_return fail(std::move(request.error()));
+  auto response = co_await serve(client, std::move(*request), header.api_version);
+  Buffers framed;
+  co_await in_slices_if(body.size() >= large_request_bytes,
+                        [&] { framed = count_and_frame(context().traffic, client, header, response); });
+  co_return framed;
 }
 
 Task<Result<Buffers>> Broker::serve_produce(Client& client, const RequestHeader& header, const Buffer& message,
                                             BytesView body) {
-  CO_TRY(auto request, decode<ProduceRequest>(body, header.api_version));
-  const bool wants_response = request.acks != 0;
-  auto response = co_await produce(client, std::move(request), header.api_version, message);
-  if (wants_response) co_return count_and_frame(context().traffic, client, header, response);
-  // A closed connection is the only error that this client can get. It then refreshes its metadata.
-  CO_TRY_STATUS(check_stored(response));
-  co_return Buffers();
+  Result<ProduceRequest> request;
+  co_await decode_into(request, client, body, header.api_version);
+  if (!request) co_return fail(std::move(request.error()));
+  const bool wants_response = request->acks != 0;
+  auto response = co_await produce(client, std::move(*request), header.api_version, message);
+  // A closed connection is the only error that a client can get without a response. It then refreshes its metadata.
+  if (!wants_response) CO_TRY_STATUS(check_stored(response));
+  Buffers framed;
+  if (wants_response)
+    co_await in_slices_if(body.size() >= large_request_bytes,
+                          [&] { framed = count_and_frame(context().traffic, client, header, response); });
+  co_return framed;
 }
 
 Task<Result<Bytes>> Broker::step_login(Client& client, Bytes message) {

@@ -4,6 +4,7 @@
 #include <map>
 #include <set>
 
+#include "engine/runtime/slices.h"
 #include "front/clients/memory_share.h"
 #include "services/log/kafka/connected_client.h"
 #include "services/log/kafka/fetch_sessions.h"
@@ -67,6 +68,8 @@ class Broker {
 
 inline constexpr const char* endpoint_name = "kafka";
 inline constexpr Duration topic_timeout = 10s;
+/// From this size on a request is decoded, and its answer encoded, in slices.
+inline constexpr size_t large_request_bytes = 64 << 10;
 
 /// Kafka's operations, as the bits of the fields `authorized_operations`.
 namespace operation {
@@ -77,12 +80,13 @@ inline constexpr int32_t read = 1 << 3, write = 1 << 4, create = 1 << 5, drop = 
 
 /// Keeps the first of the items with the same key: repeating a short name must not multiply a long answer.
 template <class Item, class Key>
-void drop_repeats(std::vector<Item>& items, Key key) {
-  std::set<std::decay_t<std::invoke_result_t<Key, const Item&>>> seen;
-  std::vector<Item> kept;
-  for (Item& item : items)
-    if (seen.insert(std::invoke(key, item)).second) kept.push_back(std::move(item));
-  items = std::move(kept);
+MaybeInSlices drop_repeats(std::vector<Item>& items, Key key) {
+  constexpr size_t many_items = 1000;
+  return in_slices_if(items.size() >= many_items, [&items, key] {
+    std::set<std::decay_t<std::invoke_result_t<Key, const Item&>>> seen;
+    std::erase_if(items, [&](const Item& item) { return !seen.insert(counting(key)(item)).second; });
+    for (; !seen.empty(); spend_work(1)) seen.erase(seen.begin());
+  });
 }
 
 inline ConfigSource source_of(const log::SettingValues& values, const log::SettingKind& kind) {

@@ -21,6 +21,8 @@ struct Client {
   /// name and the partition's index: this node may not know the topic yet.
   std::map<uint64_t, int32_t> retried_up_to{};
   log::Line produce_requests{false};
+  /// A large request while it is decoded, and those behind it.
+  log::Line decoded_requests{false};
   /// How long its role's requests_per_second has delayed requests since the last answer that told so.
   Duration throttled{};
 

@@ -35,11 +35,14 @@ Task<ApiVersionsResponse> Broker::serve(Client&, ApiVersionsRequest, int16_t ver
 /// transaction below its feature level, and that node refuses the next request.
 Task<FindCoordinatorResponse> Broker::serve(Client& client, FindCoordinatorRequest request, int16_t version) {
   FindCoordinatorResponse response;
+  Slicer slicer;
   const Instant deadline = context().executor.now() + coordinator_search_limit;
   const bool is_transaction = request.kind == CoordinatorKind::transaction;
   Status active;
   if (is_transaction) active = co_await context().member.wait_for_level(log::transactions_feature_level, deadline);
+  response.coordinators.reserve(request.keys.size());
   for (const std::string& key : request.keys) {
+    co_await slicer.after_item();
     auto& answered = response.coordinators.emplace_back();
     answered.key = key;
     if (!is_transaction && request.kind != CoordinatorKind::group) {

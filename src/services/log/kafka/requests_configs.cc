@@ -213,7 +213,10 @@ Task<Status> alter_throttles(PartitionedLog& log, const IncrementalAlterConfigsR
 template <class Response, class Request>
 Task<Response> alter_topics(PartitionedLog& log, const Client& client, Request request) {
   Response response;
+  response.resources.reserve(request.resources.size());
+  Slicer slicer;
   for (const auto& asked : request.resources) {
+    co_await slicer.after_item();
     auto& answered = response.resources.emplace_back();
     answered.kind = asked.kind;
     answered.name = asked.name;
@@ -241,8 +244,11 @@ Task<Response> alter_topics(PartitionedLog& log, const Client& client, Request r
 
 Task<DescribeConfigsResponse> Broker::serve(Client& client, DescribeConfigsRequest request, int16_t) {
   DescribeConfigsResponse response;
-  drop_repeats(request.resources, [](const auto& asked) { return std::pair(asked.kind, asked.name); });
+  co_await drop_repeats(request.resources, [](const auto& asked) { return std::pair(asked.kind, asked.name); });
+  response.resources.reserve(request.resources.size());
+  Slicer slicer;
   for (const auto& asked : request.resources) {
+    co_await slicer.after_item();
     auto& answered = response.resources.emplace_back();
     answered.kind = asked.kind;
     answered.name = asked.name;

@@ -127,7 +127,7 @@ Task<DescribeUserScramCredentialsResponse> Broker::serve(Client& client, Describ
     response.error_message = fmt::format("A request names at most {} users", AccessState::roles_max);
     co_return response;
   }
-  drop_repeats(*request.users, &DescribeUserScramCredentialsRequest::User::name);
+  co_await drop_repeats(*request.users, &DescribeUserScramCredentialsRequest::User::name);
   for (const auto& user : *request.users)
     response.users.push_back(describe_credentials(user.name, access.role(user.name)));
   co_return response;

@@ -7,6 +7,7 @@
 #include "services/log/kafka/broker.h"
 #include "services/log/kafka/error_codes.h"
 #include "services/log/kafka/led_partition.h"
+#include "services/log/kafka/named_partitions.h"
 #include "services/log/partitions/near_replica.h"
 #include "services/log/partitions/partitioned_log.h"
 
@@ -58,13 +59,6 @@ Task<std::expected<Partition::Found, Error>> offset_of(Partition& partition, int
   co_return is_hidden ? Partition::Found() : *found;
 }
 
-/// Each partition once, by the name of its topic.
-std::map<std::string, std::set<int32_t>> distinct(const std::vector<TopicPartitions>& topics) {
-  std::map<std::string, std::set<int32_t>> all;
-  for (const auto& topic : topics) all[topic.name].insert(topic.partitions.begin(), topic.partitions.end());
-  return all;
-}
-
 /// Waits for any of some partitions to be written to.
 class Poll final : public log::Watcher {
  public:
@@ -98,12 +92,17 @@ Task<bool> Broker::collect(const Client& client, const FetchRequest& request, Fe
   fetched = {};
   held.set(0);
   bool urgent = false;
+  Slicer slicer;
   const auto bytes_asked = static_cast<uint64_t>(std::max(request.max_bytes, 0));
+  response.topics.reserve(request.topics.size());
   for (const auto& asked : request.topics) {
+    co_await slicer.after_item();
     auto& answered = response.topics.emplace_back();
+    answered.partitions.reserve(asked.partitions.size());
     answered.name = asked.name;
     answered.id = asked.id;
     for (const auto& each : asked.partitions) {
+      co_await slicer.after_item();
       // The topic may be deleted while one of its partitions is read.
       const Topic* topic = asked.name.empty() ? log_.topics().find(asked.id) : log_.topics().find(asked.name);
       auto& result = answered.partitions.emplace_back();
@@ -152,7 +151,9 @@ Task<FetchResponse> Broker::serve(Client& client, FetchRequest request, int16_t)
       context().executor.now() + std::clamp<Duration>(std::chrono::milliseconds(request.max_wait_ms), 0s, most_timeout);
   MemoryShare::Hold held(&memory_);
   Poll poll;
+  Slicer slicer;
   for (const auto& asked : request.topics) {
+    co_await slicer.after(1 + asked.partitions.size());
     const Topic* topic = asked.name.empty() ? log_.topics().find(asked.id) : log_.topics().find(asked.name);
     for (const auto& each : asked.partitions)
       if (auto partition = topic ? log_.partition(*topic, each.partition) : nullptr) poll.watch(partition);
@@ -168,11 +169,16 @@ Task<FetchResponse> Broker::serve(Client& client, FetchRequest request, int16_t)
 
 Task<ListOffsetsResponse> Broker::serve(Client& client, ListOffsetsRequest request, int16_t) {
   ListOffsetsResponse response;
+  Slicer slicer;
   const Instant deadline = context().executor.now() + catch_up_limit;
+  response.topics.reserve(request.topics.size());
   for (const auto& asked : request.topics) {
+    co_await slicer.after_item();
     auto& answered = response.topics.emplace_back();
+    answered.partitions.reserve(asked.partitions.size());
     answered.name = asked.name;
     for (const auto& each : asked.partitions) {
+      co_await slicer.after_item();
       auto& result = answered.partitions.emplace_back();
       result.index = each.index;
       std::shared_ptr<Partition> partition;
@@ -195,11 +201,16 @@ Task<ListOffsetsResponse> Broker::serve(Client& client, ListOffsetsRequest reque
 
 Task<OffsetForLeaderEpochResponse> Broker::serve(Client& client, OffsetForLeaderEpochRequest request, int16_t) {
   OffsetForLeaderEpochResponse response;
+  Slicer slicer;
   const Instant deadline = context().executor.now() + catch_up_limit;
+  response.topics.reserve(request.topics.size());
   for (const auto& asked : request.topics) {
+    co_await slicer.after_item();
     auto& answered = response.topics.emplace_back();
+    answered.partitions.reserve(asked.partitions.size());
     answered.name = asked.name;
     for (const auto& each : asked.partitions) {
+      co_await slicer.after_item();
       auto& result = answered.partitions.emplace_back();
       result.index = each.index;
       std::shared_ptr<Partition> partition;
@@ -221,11 +232,16 @@ Task<OffsetForLeaderEpochResponse> Broker::serve(Client& client, OffsetForLeader
 
 Task<DeleteRecordsResponse> Broker::serve(Client& client, DeleteRecordsRequest request, int16_t) {
   DeleteRecordsResponse response;
+  Slicer slicer;
   const Instant deadline = deadline_in(context().executor, request.timeout_ms);
+  response.topics.reserve(request.topics.size());
   for (const auto& asked : request.topics) {
+    co_await slicer.after_item();
     auto& answered = response.topics.emplace_back();
+    answered.partitions.reserve(asked.partitions.size());
     answered.name = asked.name;
     for (const auto& each : asked.partitions) {
+      co_await slicer.after_item();
       auto& result = answered.partitions.emplace_back();
       result.index = each.index;
       std::shared_ptr<Partition> partition;
@@ -246,17 +262,16 @@ Task<DeleteRecordsResponse> Broker::serve(Client& client, DeleteRecordsRequest r
 /// The replicas on this node.
 Task<DescribeLogDirsResponse> Broker::serve(Client& client, DescribeLogDirsRequest request, int16_t) {
   DescribeLogDirsResponse response;
+  Slicer slicer;
   auto& directory = response.directories.emplace_back();
   directory.path = log::partitions_folder;
   if (const auto room = co_await free_space(context().disk)) directory.usable_bytes = static_cast<int64_t>(*room);
-  auto asked = distinct(request.topics.value_or(std::vector<TopicPartitions>()));
-  if (!request.topics)
-    for (const auto& [name, topic] : log_.topics().all())
-      for (size_t i = 0; i < topic.partitions.size(); ++i) asked[name].insert(static_cast<int32_t>(i));
-  for (const auto& [name, indexes] : asked) {
+  for (const auto& [name, indexes] : co_await named_partitions(log_, std::move(request.topics))) {
+    co_await slicer.after_item();
     if (!client.knows(name)) continue;
     DescribeLogDirsResponse::Topic answered{name, {}};
     for (const int32_t index : indexes) {
+      co_await slicer.after_item();
       const Topic* topic = log_.topics().find(name);
       const auto partition = topic ? log_.partition(*topic, index) : nullptr;
       if (partition == nullptr || !co_await partition->open_files()) continue;
@@ -269,10 +284,13 @@ Task<DescribeLogDirsResponse> Broker::serve(Client& client, DescribeLogDirsReque
 
 Task<DescribeProducersResponse> Broker::serve(Client& client, DescribeProducersRequest request, int16_t) {
   DescribeProducersResponse response;
-  for (const auto& [name, indexes] : distinct(request.topics)) {
+  Slicer slicer;
+  for (const auto& [name, indexes] : co_await named_partitions(log_, std::move(request.topics))) {
+    co_await slicer.after_item();
     auto& answered = response.topics.emplace_back();
     answered.name = name;
     for (const int32_t index : indexes) {
+      co_await slicer.after_item();
       auto& result = answered.partitions.emplace_back();
       result.index = index;
       std::shared_ptr<Partition> partition;

@@ -100,16 +100,23 @@ Task<OffsetFetchResponse::Group> fetch_offsets(Coordinator& coordinator, const C
   if (asked.topics) {
     request.topics.emplace();
     std::map<std::string_view, std::set<int32_t>> seen;
+    Slicer slicer;
     for (const auto& topic : *asked.topics) {
+      co_await slicer.after_item();
       if (!client.knows(topic.name)) {
         answered.topics.push_back(unfetched_topic(topic, Error::topic_authorization_failed));
         continue;
       }
       request.topics->push_back({topic.name, {}});
       std::set<int32_t>& known = seen[topic.name];
-      for (const int32_t index : topic.partitions)
+      request.topics->back().partitions.reserve(topic.partitions.size());
+      for (const int32_t index : topic.partitions) {
+        co_await slicer.after_item();
         if (known.insert(index).second) request.topics->back().partitions.push_back({.index = index});
+      }
     }
+    for (auto& [name, known] : seen)
+      for (; !known.empty(); co_await slicer.after_item()) known.erase(known.begin());
   }
   log::OffsetsAnswer found = co_await coordinator.offsets(std::move(request), stable);
   fetched_bytes += Coordinator::bytes_of(found);
@@ -117,6 +124,7 @@ Task<OffsetFetchResponse::Group> fetch_offsets(Coordinator& coordinator, const C
   for (log::TopicOffsets& topic : found.topics) {
     if (!client.knows(topic.name)) continue;
     answered.topics.push_back({topic.name, {}});
+    answered.topics.back().partitions.reserve(topic.partitions.size());
     for (auto& each : topic.partitions)
       answered.topics.back().partitions.push_back(
           {each.index, each.offset, each.leader_epoch, std::move(each.metadata), code_of(each.error)});
@@ -253,6 +261,7 @@ Task<OffsetCommitResponse> commit_offsets(log::PartitionedLog& log, const Client
       continue;
     }
     commit.topics.push_back({topic.name, {}});
+    commit.topics.back().partitions.reserve(topic.partitions.size());
     for (const auto& each : topic.partitions)
       commit.topics.back().partitions.push_back(
           {each.index, each.offset, each.leader_epoch, each.metadata.value_or("")});
@@ -267,9 +276,11 @@ Task<OffsetCommitResponse> Broker::serve(Client& client, OffsetCommitRequest req
 
 Task<OffsetFetchResponse> Broker::serve(Client& client, OffsetFetchRequest request, int16_t) {
   OffsetFetchResponse response;
-  drop_repeats(request.groups, &OffsetFetchRequest::Group::id);
+  co_await drop_repeats(request.groups, &OffsetFetchRequest::Group::id);
   size_t fetched_bytes = 0;
+  Slicer slicer;
   for (auto& asked : request.groups) {
+    co_await slicer.after_item();
     const auto coordinator = coordinator_for(log_, client, Permission::describe, asked.id);
     if (!coordinator)
       response.groups.push_back(unfetched_group(asked, coordinator.error()));
@@ -305,8 +316,11 @@ Task<OffsetDeleteResponse> Broker::serve(Client& client, OffsetDeleteRequest req
 
 Task<DescribeGroupsResponse> Broker::serve(Client& client, DescribeGroupsRequest request, int16_t) {
   DescribeGroupsResponse response;
-  drop_repeats(request.groups, std::identity());
+  co_await drop_repeats(request.groups, std::identity());
+  response.groups.reserve(request.groups.size());
+  Slicer slicer;
   for (const std::string& id : request.groups) {
+    co_await slicer.after_item();
     DescribeGroupsResponse::Group& group = response.groups.emplace_back();
     group.id = id;
     const auto coordinator = coordinator_for(log_, client, Permission::describe, id);
@@ -330,8 +344,11 @@ Task<DescribeGroupsResponse> Broker::serve(Client& client, DescribeGroupsRequest
 
 Task<ConsumerGroupDescribeResponse> Broker::serve(Client& client, ConsumerGroupDescribeRequest request, int16_t) {
   ConsumerGroupDescribeResponse response;
-  drop_repeats(request.groups, std::identity());
+  co_await drop_repeats(request.groups, std::identity());
+  response.groups.reserve(request.groups.size());
+  Slicer slicer;
   for (const std::string& id : request.groups) {
+    co_await slicer.after_item();
     ConsumerGroupDescribeResponse::Group& group = response.groups.emplace_back();
     group.id = id;
     const auto coordinator = coordinator_for(log_, client, Permission::describe, id);
@@ -377,7 +394,10 @@ Task<ListGroupsResponse> Broker::serve(Client& client, ListGroupsRequest request
 
 Task<DeleteGroupsResponse> Broker::serve(Client& client, DeleteGroupsRequest request, int16_t) {
   DeleteGroupsResponse response;
+  response.groups.reserve(request.groups.size());
+  Slicer slicer;
   for (const std::string& id : request.groups) {
+    co_await slicer.after_item();
     const auto coordinator = coordinator_for(log_, client, Permission::drop, id);
     response.groups.push_back({id, coordinator ? code_of(co_await (*coordinator)->erase(id)) : coordinator.error()});
   }

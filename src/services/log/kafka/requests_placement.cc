@@ -2,6 +2,7 @@
 #include "engine/cluster/node_sets.h"
 #include "services/log/kafka/assignments.h"
 #include "services/log/kafka/broker.h"
+#include "services/log/kafka/named_partitions.h"
 
 namespace asterism::kafka {
 
@@ -16,24 +17,6 @@ const GroupInfo* find_partition_group(PartitionedLog& log, std::string_view name
   const log::Topic* topic = log.topics().find(name);
   if (topic == nullptr || index < 0 || static_cast<size_t>(index) >= topic->partitions.size()) return nullptr;
   return log.context().member.cluster.groups().find(topic->partitions[static_cast<size_t>(index)]);
-}
-
-/// The partitions that a request names, each once. No list: those of all topics.
-std::vector<TopicPartitions> named_partitions(PartitionedLog& log,
-                                              const std::optional<std::vector<TopicPartitions>>& asked) {
-  std::vector<TopicPartitions> named;
-  if (!asked) {
-    for (const auto& [name, topic] : log.topics().all()) {
-      named.push_back({name, {}});
-      for (size_t i = 0; i < topic.partitions.size(); ++i) named.back().partitions.push_back(static_cast<int32_t>(i));
-    }
-    return named;
-  }
-  std::map<std::string, std::set<int32_t>> by_topic;
-  for (const TopicPartitions& topic : *asked)
-    by_topic[topic.name].insert(topic.partitions.begin(), topic.partitions.end());
-  for (const auto& [name, indexes] : by_topic) named.push_back({name, {indexes.begin(), indexes.end()}});
-  return named;
 }
 
 PartitionOutcomes::Partition check_reassignment(PartitionedLog& log, const GroupInfo* group,
@@ -126,10 +109,13 @@ Task<AlterPartitionReassignmentsResponse> Broker::serve(Client& client, AlterPar
 Task<ListPartitionReassignmentsResponse> Broker::serve(Client& client, ListPartitionReassignmentsRequest request,
                                                        int16_t) {
   ListPartitionReassignmentsResponse response;
-  for (const TopicPartitions& topic : named_partitions(log_, request.topics)) {
+  Slicer slicer;
+  for (const TopicPartitions& topic : co_await named_partitions(log_, request.topics)) {
+    co_await slicer.after_item();
     if (!client.knows(topic.name) && !client.may_on_cluster(Permission::describe)) continue;
     ListPartitionReassignmentsResponse::Topic listed{topic.name, {}};
     for (const int32_t index : topic.partitions) {
+      co_await slicer.after_item();
       const GroupInfo* group = find_partition_group(log_, topic.name, index);
       if (group == nullptr || !group->reassigning) continue;
       auto& partition = listed.partitions.emplace_back();
@@ -169,10 +155,13 @@ Task<ElectLeadersResponse> Broker::serve(Client& client, ElectLeadersRequest req
   const bool allowed = client.may_on_cluster(Permission::alter);
   if (!allowed) response.error = Error::cluster_authorization_failed;
   if (!allowed && !request.topics) co_return response;
-  for (const TopicPartitions& topic : named_partitions(log_, request.topics)) {
+  Slicer slicer;
+  for (const TopicPartitions& topic : co_await named_partitions(log_, request.topics)) {
+    co_await slicer.after_item();
     PartitionOutcomes& outcomes = response.topics.emplace_back();
     outcomes.name = topic.name;
     for (const int32_t index : topic.partitions) {
+      co_await slicer.after_item();
       if (!allowed)
         outcomes.partitions.push_back({index, response.error, {}});
       else if (request.type != ElectionType::preferred)

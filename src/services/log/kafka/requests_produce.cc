@@ -10,6 +10,7 @@ namespace asterism::kafka {
 namespace {
 
 constexpr int16_t abortable_produce_version = 11;
+constexpr size_t checked_bytes_per_work = 256;
 
 /// One partition of a request, whose leader this node is.
 struct Write {
@@ -54,7 +55,7 @@ Error rejection(Client& client, uint64_t place, BytesView records, Error error) 
   return error;
 }
 
-/// Fills the response, with errors for the partitions that are not among the writes.
+/// Fills the response, with errors for the partitions that are not among the writes. It may give way.
 std::vector<Write> plan_writes(log::PartitionedLog& log, Client& client, const ProduceRequest& request,
                                ProduceResponse& response) {
   Error refusal = Error::none;
@@ -68,8 +69,10 @@ std::vector<Write> plan_writes(log::PartitionedLog& log, Client& client, const P
     auto& answered = response.topics.emplace_back();
     answered.name = asked.name;
     answered.partitions.reserve(asked.partitions.size());
-    const log::Topic* topic = log.topics().find(asked.name);
+    spend_work(1);
     for (const auto& each : asked.partitions) {
+      spend_work(1);
+      const log::Topic* topic = log.topics().find(asked.name);
       auto& result = answered.partitions.emplace_back();
       result.index = each.index;
       std::shared_ptr<log::Partition> partition;
@@ -166,9 +169,13 @@ Task<ProduceResponse> Broker::produce(Client& client, ProduceRequest request, in
   std::optional<log::Line::Turn> turn(std::in_place, client.produce_requests);
   while (!turn->has_come()) co_await turn->wait();
   ProduceResponse response;
-  std::vector<Write> writes = plan_writes(log_, client, request, response);
+  std::vector<Write> writes;
+  co_await in_slices_if(message.size() >= large_request_bytes,
+                        [&] { writes = plan_writes(log_, client, request, response); });
   if (request.transactional_id) co_await admit_writes(log_, client, *request.transactional_id, version, writes);
+  Slicer slicer;
   for (Write& write : writes) {
+    co_await slicer.after(1 + write.records.size() / checked_bytes_per_work);
     Error& error = write.result.error;
     if (error == Error::none && overtakes_first_batch(client, write)) error = Error::not_leader_or_follower;
     if (error == Error::none) {
@@ -188,6 +195,7 @@ Task<ProduceResponse> Broker::produce(Client& client, ProduceRequest request, in
   turn.reset();
   for (Write& write : writes) {
     if (!write.appending) continue;
+    co_await slicer.after_item();
     const auto done = co_await write.partition->finish(*write.appending, deadline);
     // A client with acks=0 has not asked for replication within its timeout.
     if (!done && done.error() == log::LogError::timed_out && request.acks == 0) continue;

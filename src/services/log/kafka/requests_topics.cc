@@ -13,6 +13,8 @@ using log::Topic;
 
 namespace {
 
+constexpr uint64_t described_partition_work = 5;
+
 int32_t topic_operations(const Client& client, std::string_view topic) {
   const auto if_may = [&](Permission permission, int32_t bits) { return client.may(permission, topic) ? bits : 0; };
   return operation::describe | operation::describe_configs | if_may(Permission::read, operation::read) |
@@ -125,6 +127,7 @@ Task<void> Broker::own(const Client& client, std::string topic, Instant deadline
 
 Task<MetadataResponse> Broker::serve(Client& client, MetadataRequest request, int16_t version) {
   MetadataResponse response;
+  Slicer slicer;
   response.brokers = brokers();
   response.cluster_id = context().member.options.cluster_name;
   response.controller_id = controller();
@@ -136,17 +139,25 @@ Task<MetadataResponse> Broker::serve(Client& client, MetadataRequest request, in
       described.authorized_operations = topic_operations(client, topic.name);
   };
   if (!request.topics || (version == 0 && request.topics->empty())) {
-    for (const auto& [name, topic] : log_.topics().all())
-      if (client.knows(name)) add(topic);
+    std::vector<std::string> names;
+    for (const auto& [name, topic] : log_.topics().all()) names.push_back(name);
+    for (const std::string& name : names) {
+      const Topic* topic = log_.topics().find(name);
+      if (topic == nullptr || !client.knows(name)) continue;
+      add(*topic);
+      co_await slicer.after(topic->partitions.size() * described_partition_work);
+    }
     co_return response;
   }
   // Java's client sends an empty name beside an id.
   for (auto& asked : *request.topics)
     if (asked.name == "" && asked.id != Uuid()) asked.name.reset();
-  drop_repeats(*request.topics,
-               [](const auto& asked) { return std::pair(asked.name, asked.name ? Uuid() : asked.id); });
+  co_await drop_repeats(*request.topics,
+                        [](const auto& asked) { return std::pair(asked.name, asked.name ? Uuid() : asked.id); });
   const bool creates = request.allow_auto_topic_creation && context().settings.flag(log::auto_create_topics);
+  response.topics.reserve(request.topics->size());
   for (const auto& asked : *request.topics) {
+    co_await slicer.after_item();
     // After a failure the client hears that there is no such topic.
     if (asked.name == log::offsets_topic && client.may(Permission::read, *asked.name))
       (void)co_await log::create_offsets_topic(log_, context().executor.now() + topic_timeout);
@@ -166,6 +177,7 @@ Task<MetadataResponse> Broker::serve(Client& client, MetadataRequest request, in
     }
     if (topic != nullptr) {
       add(*topic);
+      co_await slicer.after(topic->partitions.size() * described_partition_work);
       continue;
     }
     auto& unknown = response.topics.emplace_back();
@@ -194,9 +206,12 @@ Task<DescribeClusterResponse> Broker::serve(Client& client, DescribeClusterReque
 
 Task<CreateTopicsResponse> Broker::serve(Client& client, CreateTopicsRequest request, int16_t) {
   CreateTopicsResponse response;
+  Slicer slicer;
   const Instant deadline =
       context().executor.now() + std::clamp<Duration>(std::chrono::milliseconds(request.timeout_ms), 1s, 60s);
+  response.topics.reserve(request.topics.size());
   for (auto& asked : request.topics) {
+    co_await slicer.after_item();
     auto& answered = response.topics.emplace_back();
     answered.name = asked.name;
     PartitionedLog::NewTopic wanted{asked.name, asked.partitions, asked.replication_factor, {}};
@@ -240,7 +255,10 @@ Task<CreateTopicsResponse> Broker::serve(Client& client, CreateTopicsRequest req
 
 Task<DeleteTopicsResponse> Broker::serve(Client& client, DeleteTopicsRequest request, int16_t) {
   DeleteTopicsResponse response;
+  Slicer slicer;
+  response.topics.reserve(request.topics.size());
   for (const auto& asked : request.topics) {
+    co_await slicer.after_item();
     const Topic* topic = asked.name ? log_.topics().find(*asked.name) : log_.topics().find(asked.id);
     auto& answered = response.topics.emplace_back();
     answered.name = topic ? std::optional(topic->name) : asked.name;
@@ -263,7 +281,10 @@ Task<DeleteTopicsResponse> Broker::serve(Client& client, DeleteTopicsRequest req
 
 Task<CreatePartitionsResponse> Broker::serve(Client& client, CreatePartitionsRequest request, int16_t) {
   CreatePartitionsResponse response;
+  Slicer slicer;
+  response.topics.reserve(request.topics.size());
   for (const auto& asked : request.topics) {
+    co_await slicer.after_item();
     auto& answered = response.topics.emplace_back();
     answered.name = asked.name;
     const Topic* topic = log_.topics().find(asked.name);

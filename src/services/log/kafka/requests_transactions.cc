@@ -212,9 +212,11 @@ Task<WriteTxnMarkersResponse> Broker::serve(Client& client, WriteTxnMarkersReque
 
 Task<DescribeTransactionsResponse> Broker::serve(Client& client, DescribeTransactionsRequest request, int16_t) {
   DescribeTransactionsResponse response;
-  drop_repeats(request.transactional_ids, std::identity());
+  Slicer slicer;
+  co_await drop_repeats(request.transactional_ids, std::identity());
   Error unreachable = Error::none;  // once a coordinator has not answered, the request does not wait for more
   for (const std::string& id : request.transactional_ids) {
+    co_await slicer.after_item();
     auto& answered = response.transactions.emplace_back();
     answered.transactional_id = id;
     answered.error =

@@ -24,6 +24,7 @@
 
 #include "engine/base/buffer.h"
 #include "engine/base/result.h"
+#include "engine/base/work.h"
 
 namespace asterism::kafka {
 
@@ -107,7 +108,10 @@ class Encoder {
   template <class T>
   void put(std::vector<T>& values) {
     put_length(static_cast<int64_t>(values.size()));
-    for (T& value : values) put(value);
+    for (T& value : values) {
+      spend_work(1);
+      put(value);
+    }
   }
   template <class T>
   void put(std::optional<std::vector<T>>& values) {
@@ -194,15 +198,21 @@ class Decoder {
   void get(Records& value);
   template <class T>
   void get(std::vector<T>& values) {
-    const int64_t length = get_array_length();
-    for (int64_t i = 0; i < length && !in_.failed(); ++i) get(values.emplace_back());
+    get_elements(get_array_length(), values);
   }
   template <class T>
   void get(std::optional<std::vector<T>>& values) {
     const int64_t length = get_array_length();
     if (length < 0) return values.reset();
-    values.emplace();
-    for (int64_t i = 0; i < length && !in_.failed(); ++i) get(values->emplace_back());
+    get_elements(length, values.emplace());
+  }
+  template <class T>
+  void get_elements(int64_t length, std::vector<T>& values) {
+    values.reserve(static_cast<size_t>(std::max<int64_t>(length, 0)));
+    for (int64_t i = 0; i < length && !in_.failed(); ++i) {
+      spend_work(1);
+      get(values.emplace_back());
+    }
   }
   template <class T>
     requires requires(T& message, Decoder& io) { message.fields(io); }
