@@ -31,6 +31,7 @@ Task<Status> ZnodeBackup::save(std::string, BackupWriter& out) {
   const Group& group = server_.group;
   if (group.is_leader())
     CO_TRY_STATUS(co_await with_deadline(step_deadline(), member.local_groups.read_barrier(group.id())));
+  co_await member.local_groups.between_entries(group.id());
   if (!group.is_leader()) co_return fail(ErrorCode::not_leader, "the group of the znodes is led elsewhere");
   group::FrozenMap frozen(member.state(), group.id(), *group.machine()->stored_map());
   const PrefixedMap map(frozen, Bytes(group_set::service_prefix));

@@ -1,10 +1,13 @@
 #include "services/keys/zookeeper/draft.h"
 
 #include "engine/base/assert.h"
+#include "engine/base/work.h"
 #include "services/keys/zookeeper/limits.h"
 #include "services/keys/zookeeper/path.h"
 
 namespace asterism::keys::zookeeper {
+
+constexpr uint64_t draft_get_work = 5;
 
 Draft::Draft(const OrderedMap& map, const proto::Head& head, int64_t now_ms)
     : map_(map), now_ms_(now_ms), effects_{.head = head} {
@@ -12,6 +15,7 @@ Draft::Draft(const OrderedMap& map, const proto::Head& head, int64_t now_ms)
 }
 
 Result<std::optional<Bytes>> Draft::get(BytesView key) const {
+  spend_work(draft_get_work);
   const auto changed = effects_.records.find(key);
   if (changed != effects_.records.end()) return changed->second;
   return map_.get(key);

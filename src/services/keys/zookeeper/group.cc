@@ -35,6 +35,8 @@ class Group::Machine final : public GroupMachine {
         group_(group),
         tree_(map(), std::bind_front(&Machine::set_reap_timer, this), context.defects) {}
 
+  bool gives_way() const override { return true; }
+  /// While an entry gives way, only its head and its sessions may be read.
   const Tree& tree() const { return tree_; }
 
  private:
@@ -152,6 +154,8 @@ Task<void> Group::expire_overdue() {
   if (expiry_.overdue(tree()->sessions(), executor.now()).empty()) co_return;
   // A leader that was cut off or frozen has heard no pings, and may have been replaced.
   const Status leads = co_await with_timeout(timekeeper_step_limit, member_.local_groups.read_barrier(id()));
+  // Pings may wait behind a long entry or read.
+  co_await member_.local_groups.between_entries(id());
   if (!leads || !keeps_time()) co_return;
   std::vector<Task<Result<proto::Outcome>>> proposals;
   for (const int64_t session : expiry_.overdue(tree()->sessions(), executor.now())) {

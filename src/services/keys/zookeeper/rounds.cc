@@ -1,5 +1,6 @@
 #include "services/keys/zookeeper/rounds.h"
 
+#include "engine/runtime/slices.h"
 #include "services/keys/zookeeper/limits.h"
 
 namespace asterism::keys::zookeeper {
@@ -10,6 +11,13 @@ namespace {
 constexpr Duration round_limit_least = 500ms, round_limit_most = 2s;
 constexpr Duration round_again_after = 10ms;
 constexpr Duration change_wait_limit = 5s, change_wait_again_after = 100ms;
+constexpr uint64_t watch_work = 5;
+
+size_t count_watches(const proto::Replies& replies) {
+  size_t count = 0;
+  for (const proto::Reply& reply : replies.replies()) count += static_cast<size_t>(reply.watches_size());
+  return count;
+}
 
 }  // namespace
 
@@ -69,9 +77,12 @@ Task<bool> Rounds::run_round(Duration limit) {
     co_return false;
   }
   deliver_changes(*answer);
-  for (int i = 0; i < answered; ++i)
+  Slicer slicer;
+  for (int i = 0; i < answered; ++i) {
     if (const auto client = clients_.find(askers[i]); client != clients_.end())
       client->second->take_replies(answer->replies(i), zxid_, asked);
+    co_await slicer.after(watch_work * count_watches(answer->replies(i)));
+  }
   if (watches_.size() > 0 && listening_.size() == 0) listening_.spawn(listen_for_changes());
   round_ended_.wake_all();
   co_return true;

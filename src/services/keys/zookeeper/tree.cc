@@ -2,6 +2,7 @@
 
 #include <openssl/crypto.h>
 
+#include "engine/base/work.h"
 #include "services/keys/zookeeper/acl.h"
 #include "services/keys/zookeeper/defects.h"
 #include "services/keys/zookeeper/limits.h"
@@ -60,7 +61,11 @@ Status Tree::commit(Draft draft) {
   for (const auto& [path, at_ms] : effects.reap_at_ms) TRY_STATUS(set_timer_(path, at_ms));
   std::vector<OrderedMap::Change> records;
   records.reserve(effects.records.size() + 1);
-  for (auto& [key, value] : effects.records) records.push_back({key, std::move(value)});
+  while (!effects.records.empty()) {
+    auto record = effects.records.extract(effects.records.begin());
+    records.push_back({std::move(record.key()), std::move(record.mapped())});
+    spend_work(1);
+  }
   records.push_back({Bytes(key::head), effects.head.SerializeAsString()});
   TRY_STATUS(map_.apply(records));
   head_ = std::move(effects.head);

@@ -37,14 +37,15 @@ uint8_t one_time_kinds_of(EventType type) {
 }  // namespace
 
 bool Watches::add(Watcher watcher, WatchKind kind, BytesView path) {
-  if (kinds_at(watcher, path) != 0) {
-    paths_.find(path)->second[watcher] |= std::to_underlying(kind);
+  auto place = paths_.lower_bound(path);
+  if (place != paths_.end() && place->first == path && place->second.contains(watcher)) {
+    place->second[watcher] |= std::to_underlying(kind);
     return true;
   }
   const size_t bytes = path.size() + watch_overhead_bytes;
   const size_t held = has_any(watcher) ? watchers_[watcher].bytes : 0;
   if (held + bytes > connection_watch_bytes_max || bytes_ + bytes > node_watch_bytes_max) return false;
-  const auto place = paths_.try_emplace(Bytes(path)).first;
+  place = paths_.try_emplace(place, Bytes(path));
   place->second[watcher] = std::to_underlying(kind);
   Watched& watched = watchers_[watcher];
   watched.paths.insert(place->first);
@@ -61,7 +62,17 @@ bool Watches::has(Watcher watcher, WatcherType type, BytesView path) const {
 void Watches::remove(Watcher watcher, WatcherType type, BytesView path) { clear_kinds(watcher, path, kinds_of(type)); }
 
 void Watches::remove_all(Watcher watcher) {
-  while (has_any(watcher)) remove(watcher, WatcherType::any, *watchers_[watcher].paths.begin());
+  const auto watched = watchers_.extract(watcher);
+  if (watched.empty()) return;
+  bytes_ -= watched.mapped().bytes;
+  size_ -= watched.mapped().paths.size();
+  // Both are in the order of paths, so the next place is often the wanted one.
+  auto place = paths_.begin();
+  for (const BytesView path : watched.mapped().paths) {
+    if (place->first != path) place = paths_.find(path);
+    place->second.erase(watcher);
+    place = place->second.empty() ? paths_.erase(place) : std::next(place);
+  }
 }
 
 std::set<Watches::Watcher> Watches::fire(EventType type, BytesView path) {
