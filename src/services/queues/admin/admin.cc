@@ -4,6 +4,7 @@
 
 #include "engine/base/base64.h"
 #include "engine/base/utf8.h"
+#include "engine/runtime/slices.h"
 #include "services/queues/store/policy.h"
 
 namespace asterism::queues {
@@ -304,14 +305,20 @@ Task<Status> Admin::import(Bytes vhost, const json::object& definitions) {
     return vhost.empty() ? JsonMembers(*object).text("vhost", Topology::default_vhost) : vhost;
   };
   CO_TRY_STATUS(co_await refresh(vhost));
-  for (const json::object* each : hosts)
+  Slicer slicer;  // what is there already, or left out, is not waited for
+  for (const json::object* each : hosts) {
+    co_await slicer.after_item();
     if (vhost.empty() && !topology().vhost(text(each, "name"))) CO_TRY_STATUS(co_await add_vhost(text(each, "name")));
-  for (const json::object* each : its_exchanges)
+  }
+  for (const json::object* each : its_exchanges) {
+    co_await slicer.after_item();
     if (!text(each, "name").starts_with("amq.") && !text(each, "name").empty())
       CO_TRY_STATUS(co_await declare_exchange(host_of(each), text(each, "name"), *each));
+  }
   for (const json::object* each : its_queues)
     CO_TRY_STATUS(co_await declare_queue(host_of(each), text(each, "name"), *each));
   for (const json::object* each : its_bindings) {
+    co_await slicer.after_item();
     proto::Binding binding;
     binding.set_source(text(each, "source"));
     binding.set_destination(text(each, "destination"));

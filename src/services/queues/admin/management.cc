@@ -4,6 +4,7 @@
 
 #include "engine/base/utf8.h"
 #include "front/access/over_limit.h"
+#include "front/service/json_body.h"
 #include "front/service/json_router.h"
 #include "services/queues/admin/admin.h"
 
@@ -320,7 +321,7 @@ Task<HttpResponse> manage(Broker& broker, HttpRequest request) {
     co_return refusal;
   }
   boost::system::error_code error;
-  json::value body = request.body.empty() ? json::object() : json::parse(request.body, error);
+  json::value body = co_await parse_json_body(request.body.empty() ? BytesView("{}") : request.body, error);
   if (!body.is_object()) co_return management_error({ErrorCode::invalid_argument, "the body is no JSON object"});
   ManagementCall call(broker, request, std::move(*user), std::move(body.as_object()));
   Result<HttpResponse> response = co_await call.serve();

@@ -8,6 +8,7 @@
 #include <variant>
 
 #include "engine/base/ascii.h"
+#include "engine/base/work.h"
 #include "front/http/url.h"
 
 namespace asterism::queues::aws {
@@ -17,6 +18,7 @@ namespace {
 namespace json = boost::json;
 
 constexpr size_t policy_keys_max = 5, policy_combinations_max = 150, subject_depth_max = 100;
+constexpr size_t searched_bytes_per_work = 64;
 
 template <class... Args>
 std::unexpected<Error> bad_policy(fmt::format_string<Args...> format, Args&&... args) {
@@ -44,7 +46,7 @@ Bytes in_text_form(TextForm form, BytesView text) {
 
 template <class Item>
 void sort_distinct(std::vector<Item>& items) {
-  std::ranges::sort(items);
+  std::ranges::sort(items, {}, counting(std::identity()));
   items.erase(std::ranges::unique(items).begin(), items.end());
 }
 
@@ -66,6 +68,7 @@ struct SubjectValues {
   mutable std::map<TextForm, std::vector<Bytes>> other_forms{};  // of `strings`, each from its first use on
 
   void add(const json::value& value) {
+    spend_work(1);
     if (value.is_number()) return numbers.push_back(value.to_number<double>());
     if (value.is_string()) return strings.push_back(Bytes(BytesView(value.get_string())));
     if (value.is_object()) return objects.push_back(index_object(value.get_object()));
@@ -160,6 +163,7 @@ struct WildcardCondition {
   std::vector<Bytes> middle{};  // between the stars; none is empty
 
   bool fits(BytesView text) const {
+    spend_work(1 + text.size() / searched_bytes_per_work);
     if (!text.starts_with(start)) return false;
     text.remove_prefix(start.size());
     if (!text.ends_with(end)) return false;
@@ -375,12 +379,14 @@ bool matches_values(const FilterRule& rule, const SubjectValues& values) {
                                [&](const SubjectObject& each) { return matches_parsed_policy(rule.nested, each); });
   }
   return std::ranges::any_of(rule.conditions, [&](const FilterCondition& condition) {
+    spend_work(1);
     return std::visit([&](const auto& known) { return known.holds_for(values); }, condition);
   });
 }
 
 bool matches_parsed_policy(const ParsedPolicy& policy, const SubjectObject& subject) {
   return std::ranges::all_of(policy, [&](const FilterRule& rule) {
+    spend_work(1);
     if (!rule.alternatives.empty())
       return std::ranges::any_of(rule.alternatives,
                                  [&](const ParsedPolicy& each) { return matches_parsed_policy(each, subject); });
@@ -463,6 +469,7 @@ Result<json::value> parse_filter_subject(BytesView text) {
 }
 
 json::value with_dots_nested(const json::value& value) {
+  spend_work(1);
   if (value.is_array()) {
     json::array items;
     for (const json::value& each : value.get_array()) items.push_back(with_dots_nested(each));

@@ -2,6 +2,7 @@
 #include <boost/json.hpp>
 
 #include "engine/base/base64.h"
+#include "engine/runtime/slices.h"
 #include "services/queues/aws/envelope.h"
 #include "services/queues/aws/filter_policy.h"
 #include "services/queues/aws/signature.h"
@@ -13,6 +14,7 @@ namespace asterism::queues::aws {
 namespace {
 
 constexpr size_t notification_bytes_max = 256 << 10, subject_bytes_max = 100, published_entries_max = 10;
+constexpr size_t parsed_bytes_per_work = 8;
 constexpr size_t unlimited_queues_max = 16'384, room_checks_at_once = 64;
 
 struct Notification {
@@ -100,6 +102,7 @@ class FilterSubjects {
   Result<bool> pass(const Binding& subscription) {
     const BytesView stored = sns_attribute(subscription.decoded_arguments, "FilterPolicy");
     if (stored.empty()) return true;
+    spend_work(stored.size() / parsed_bytes_per_work);
     boost::system::error_code error;
     const json::value policy = json::parse(stored, error);
     if (!policy.is_object()) return false;
@@ -133,6 +136,7 @@ struct Recipient {
   bool has_shown_room = false;
 };
 
+/// It may give way.
 Checked<std::vector<Recipient>> recipients_of(const Call& call, const Topic& topic,
                                               std::span<const Notification> notifications) {
   TRY(const VirtualHost* host, call.endpoint.broker.exchanges.topology().vhost(call.session.vhost()));
@@ -244,13 +248,17 @@ Task<Checked<void>> check_all_take_it(Call& call, std::span<Recipient> recipient
 Task<Checked<void>> distribute(Call& call, const Topic& topic, std::span<const Notification> notifications) {
   CO_TRY_STATUS(call.session.check(Permission::write, exchange_resources, topic.name));
   CO_TRY_STATUS(call.check_disk());
-  CO_TRY(std::vector<Recipient> recipients, recipients_of(call, topic, notifications));
+  Checked<std::vector<Recipient>> found;
+  co_await in_slices([&] { found = recipients_of(call, topic, notifications); });
+  CO_TRY(std::vector<Recipient> recipients, std::move(found));
   CO_TRY_STATUS(co_await check_all_take_it(call, recipients));
   const bool can_admit = call.endpoint.broker.context.member.cluster.level() >= waiting_copies_feature_level;
   Sender& sender = call.session.sender();
   const auto receipt = std::make_shared<Receipt>();
+  Slicer slicer;
   for (const Recipient& recipient : recipients) {
     for (const Notification* notification : recipient.notifications) {
+      co_await slicer.after_call();
       if (sender.is_full()) CO_TRY_STATUS(co_await sender.make_room());
       sender.enqueue(recipient.queue, message_for(call, *notification, topic, recipient), receipt,
                      can_admit && recipient.has_shown_room);

@@ -2,6 +2,7 @@
 
 #include <boost/json.hpp>
 
+#include "engine/runtime/slices.h"
 #include "services/queues/aws/call.h"
 #include "services/queues/aws/signature.h"
 
@@ -88,7 +89,11 @@ Task<HttpResponse> serve_request(std::shared_ptr<Endpoint> endpoint, HttpRequest
   Answer answer = co_await serve_action(*endpoint, http, request);
   if (!answer && request.form == Request::Form::sqs_query && answer.error().type == "QueueDoesNotExist")
     answer.error().message = "The specified queue does not exist for this wsdl version.";
-  if (answer) co_return request.answer(*answer, endpoint->new_uuid());
+  if (answer) {
+    HttpResponse response;
+    co_await in_slices([&] { response = request.answer(*answer, endpoint->new_uuid()); });
+    co_return response;
+  }
   co_return request.answer(request.form == Request::Form::sns ? in_words_of_sns(answer.error()) : answer.error(),
                            endpoint->new_uuid());
 }

@@ -7,6 +7,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/utf8.h"
+#include "engine/base/work.h"
 #include "services/queues/errors.h"
 
 namespace asterism::queues::aws {
@@ -157,7 +158,9 @@ class XmlWriter {
 
  private:
   void text(BytesView rest) {
+    constexpr size_t escaped_bytes_per_work = 16;
     while (!rest.empty()) {
+      if (rest.size() % escaped_bytes_per_work == 0) spend_work(1);
       const size_t lacking = lacking_in_xml(rest);
       if (lacking > 0)
         out_ += "\xef\xbf\xbd";

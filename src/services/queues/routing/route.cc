@@ -1,6 +1,7 @@
 #include "services/queues/routing/route.h"
 
 #include <algorithm>
+#include <numeric>
 #include <ranges>
 
 namespace asterism::queues {
@@ -24,21 +25,44 @@ class TopicSearch {
     for (const auto word : std::views::split(key, '.')) words_.emplace_back(word);
   }
 
-  /// `pattern`: the first words of a binding's key, which stand for the routing key's words before `next`.
-  void visit(const Bytes& pattern, size_t next, bool is_root) {
-    // With several # there are many ways to one state.
-    if (!is_root && !visited_.emplace(pattern, next).second) return;
-    if (next == words_.size()) match_key(host_, source_, pattern, matches_);
-    const Bytes stem = is_root ? pattern : pattern + '.';
-    if (next < words_.size()) {
-      if (const Bytes longer = Bytes(stem).append(words_[next]); begins_any(longer)) visit(longer, next + 1, false);
-      if (begins_any(stem + '*')) visit(stem + '*', next + 1, false);
-    }
-    if (!begins_any(stem + '#')) return;
-    for (size_t end = next; end <= words_.size(); ++end) visit(stem + '#', end, false);
+  void run() {
+    constexpr size_t start = 0;
+    if (words_.empty()) match_key(host_, source_, "", matches_);
+    visit_below("", {&start, 1});
   }
 
  private:
+  /// The numbers of first words of the routing key for which a pattern can stand, rising. With several # there are
+  /// many.
+  using Lengths = std::span<const size_t>;
+
+  /// `pattern`: the first words of a binding's key. Each is visited once.
+  void visit(const Bytes& pattern, Lengths lengths) {
+    if (lengths.empty() || !begins_any(pattern)) return;
+    if (lengths.back() == words_.size()) match_key(host_, source_, pattern, matches_);
+    if (const Bytes stem = pattern + '.'; begins_any(stem)) visit_below(stem, lengths);
+  }
+
+  void visit_below(const Bytes& stem, Lengths lengths) {
+    std::vector<size_t> longer(words_.size() + 1 - lengths.front());
+    std::iota(longer.begin(), longer.end(), lengths.front());
+    visit(stem + '#', longer);
+
+    longer.clear();
+    for (const size_t length : lengths)
+      if (length < words_.size()) longer.push_back(length + 1);
+    visit(stem + '*', longer);
+
+    const auto last_word = [this](size_t length) { return words_[length - 1]; };
+    std::ranges::sort(longer, {}, [&](size_t length) { return std::pair(last_word(length), length); });
+    for (Lengths rest = longer; !rest.empty();) {
+      const BytesView word = last_word(rest.front());
+      const Lengths same = std::ranges::equal_range(rest, word, {}, last_word);
+      if (word != "*" && word != "#") visit(Bytes(stem).append(word), same);
+      rest = rest.subspan(same.size());
+    }
+  }
+
   bool begins_any(const Bytes& pattern) const {
     const auto first = host_.bindings.lower_bound({.source = source_, .key = pattern});
     return first != host_.bindings.end() && first->source == source_ && first->key.starts_with(pattern);
@@ -48,7 +72,6 @@ class TopicSearch {
   const Bytes& source_;
   Matches& matches_;
   std::vector<BytesView> words_;
-  std::set<std::pair<Bytes, size_t>> visited_;
 };
 
 bool matches_headers(const FieldTable& wanted, const FieldTable* headers) {
@@ -72,7 +95,7 @@ Matches match(const VirtualHost& host, const Exchange& exchange, std::span<const
       for (const Bytes& key : keys) match_key(host, source, key, matches);
       break;
     case Exchange::Type::topic:
-      for (const Bytes& key : keys) TopicSearch(host, source, key, matches).visit("", 0, true);
+      for (const Bytes& key : keys) TopicSearch(host, source, key, matches).run();
       break;
     case Exchange::Type::fanout:
       matches = host.bindings_from(source);
