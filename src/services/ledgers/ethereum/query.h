@@ -56,7 +56,10 @@ struct QueryMethod {
   bool runs_pending = false;  // for the block "pending" it runs the transactions that wait, and is not quick
 
   /// `parameters`: JSON.
-  bool is_quick_with(BytesView parameters) const { return quick && !(runs_pending && parameters.contains("pending")); }
+  bool is_quick_with(BytesView parameters) const {
+    constexpr size_t quick_bytes_max = 64 << 10;
+    return quick && parameters.size() <= quick_bytes_max && !(runs_pending && parameters.contains("pending"));
+  }
 };
 std::span<const QueryMethod> block_methods();
 std::span<const QueryMethod> pool_methods();

@@ -23,13 +23,12 @@ RpcError RpcError::of(const Error& error) {
   }
 }
 
-RpcCall::RpcCall(std::string_view method, const json::value& parameters, Accounts accounts)
-    : method_(method), accounts_(accounts) {
-  if (parameters.is_array()) {
-    parameters_ = parameters.get_array();
-  } else if (!parameters.is_null()) {
+RpcCall::RpcCall(std::string_view method, json::value parameters, Accounts accounts)
+    : method_(method),
+      accounts_(accounts),
+      parameters_(parameters.is_array() ? std::move(parameters.get_array()) : json::array()) {
+  if (!parameters.is_array() && !parameters.is_null())
     fail({.code = RpcError::invalid_parameters, .message = "the parameters are no array"});
-  }
 }
 
 const json::value& RpcCall::at(size_t i) const { return i < parameters_.size() ? parameters_[i] : null; }

@@ -28,7 +28,7 @@ struct RpcError {
 class RpcCall {
  public:
   /// `accounts`, whose keys the node holds, must outlive it.
-  RpcCall(std::string_view method, const json::value& parameters, Accounts accounts = development_accounts());
+  RpcCall(std::string_view method, json::value parameters, Accounts accounts = development_accounts());
 
   Accounts accounts() const { return accounts_; }
   const std::string& method() const { return method_; }

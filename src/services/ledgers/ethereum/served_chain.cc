@@ -1,8 +1,10 @@
 #include "services/ledgers/ethereum/served_chain.h"
 
 #include "engine/runtime/io.h"
+#include "engine/runtime/slices.h"
 #include "engine/runtime/timeout.h"
 #include "engine/storage/recent_map.h"
+#include "front/service/json_body.h"
 #include "services/ledgers/ethereum/local_methods.h"
 
 namespace asterism::ledgers {
@@ -38,16 +40,18 @@ Status status_of_response(BytesView members) {
 
 Task<Bytes> ServedChain::answer(Bytes request, Caller caller) {
   json::error_code error;
-  const json::value parsed = json::parse(request, error);
+  json::value parsed = co_await parse_json_body(request, error);
   if (error) co_return encode_response(nullptr, encode_error({.code = RpcError::malformed, .message = "parse error"}));
-  const json::array* batch = parsed.if_array();
+  json::array* batch = parsed.if_array();
   if (batch == nullptr) co_return co_await answer_one(parsed, caller);
   if (batch->empty() || batch->size() > batch_max) {
     co_return encode_response(nullptr, encode_error({.code = RpcError::invalid_request,
                                                      .message = fmt::format("a batch has 1 to {} calls", batch_max)}));
   }
   Bytes answers;
-  for (const json::value& one : *batch) {
+  Slicer slicer;
+  for (json::value& one : *batch) {
+    co_await slicer.after_call();
     // The request itself was counted for the first call.
     const Status counted = &one == batch->begin() ? Status() : caller.count_request();
     Bytes answer;
@@ -65,18 +69,18 @@ Task<Bytes> ServedChain::answer(Bytes request, Caller caller) {
   co_return answers.empty() ? answers : answers + "]";
 }
 
-Task<Bytes> ServedChain::answer_one(const json::value& request, const Caller& caller) {
-  const json::object* object = request.if_object();
+Task<Bytes> ServedChain::answer_one(json::value& request, const Caller& caller) {
+  json::object* object = request.if_object();
   const json::value* method = object != nullptr ? object->if_contains("method") : nullptr;
   const json::value* id = object != nullptr ? object->if_contains("id") : nullptr;
   if (method == nullptr || !method->is_string()) {
     co_return encode_response(id != nullptr ? *id : json::value(),
                               encode_error({.code = RpcError::invalid_request, .message = "invalid request"}));
   }
-  const json::value* parameters = object->if_contains("params");
+  json::value* parameters = object->if_contains("params");
   const CountedCall counted(caller);
-  const Bytes members =
-      co_await call_as(caller, std::string(method->get_string()), parameters != nullptr ? *parameters : json::value());
+  const Bytes members = co_await call_as(caller, std::string(method->get_string()),
+                                         parameters != nullptr ? std::move(*parameters) : json::value());
   counted.end(members.starts_with(R"("error")"));
   co_return id == nullptr ? Bytes{} : encode_response(*id, members);
 }
@@ -96,7 +100,7 @@ Task<Bytes> ServedChain::call_as(const Caller& caller, std::string method, json:
 
 Task<Bytes> ServedChain::call(std::string method, json::value parameters) {
   ++calls_;
-  RpcCall read(method, parameters, accounts_);
+  RpcCall read(method, std::move(parameters), accounts_);
   if (method == "eth_getFilterChanges") co_return co_await filter_changes(read);
   if (method == "eth_signTransaction") co_return co_await sign_transaction(read);
   if (method == "eth_sendRawTransactionSync" || method == "eth_sendTransactionSync")

@@ -67,7 +67,7 @@ class ServedChain {
   virtual Bytes answer_here(RpcCall& call);
 
  private:
-  Task<Bytes> answer_one(const json::value& request, const Caller& caller);
+  Task<Bytes> answer_one(json::value& request, const Caller& caller);
   Task<Bytes> call_as(const Caller& caller, std::string method, json::value parameters);
   Task<Bytes> run(const CommandMethod& method, RpcCall& call);
   Task<Bytes> ask_in_turn(const QueryMethod& method, const RpcCall& call);

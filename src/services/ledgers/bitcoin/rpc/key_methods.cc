@@ -1,5 +1,6 @@
 // Addresses, descriptors and signed messages.
 #include "engine/base/base64.h"
+#include "engine/runtime/slices.h"
 #include "services/ledgers/bitcoin/address.h"
 #include "services/ledgers/bitcoin/output_form.h"
 #include "services/ledgers/bitcoin/rpc/keys.h"
@@ -34,20 +35,22 @@ Outcome<Json> get_descriptor_info(const Call& call) {
                 {"hasprivatekeys", descriptor.private_keys() > 0}};
 }
 
-Outcome<Json> derive_addresses(const Call& call) {
-  TRY(const std::string text, call.params.text(0));
-  TRY(const Descriptor descriptor, parse_descriptor(text, true));
+Task<Outcome<Json>> derive_addresses(const Call& call) {
+  CO_TRY(const std::string text, call.params.text(0));
+  CO_TRY(const Descriptor descriptor, parse_descriptor(text, true));
   if (descriptor.is_ranged() && call.params.find(1) == nullptr)
-    return refuse(Code::parameter, "Range must be specified for a ranged descriptor");
-  TRY(const Range range, parse_range(call.params.find(1), descriptor));
+    co_return refuse(Code::parameter, "Range must be specified for a ranged descriptor");
+  CO_TRY(const Range range, parse_range(call.params.find(1), descriptor));
   array addresses;
+  Slicer slicer;
   for (uint32_t index = range.first; index <= range.last; ++index) {
-    TRY(const Expansion expansion, descriptor.expand(index));
+    co_await slicer.after_call();
+    CO_TRY(const Expansion expansion, descriptor.expand(index));
     for (const Bytes& script : expansion.scripts)
       if (const auto address = address_of(script)) addresses.push_back(Json(*address));
   }
-  if (addresses.empty()) return refuse(Code::address, "Descriptor does not have a corresponding address");
-  return addresses;
+  if (addresses.empty()) co_return refuse(Code::address, "Descriptor does not have a corresponding address");
+  co_return addresses;
 }
 
 Outcome<Json> create_multisig(const Call& call) {
@@ -230,7 +233,7 @@ Outcome<Json> get_address_info(const Call& call) {
 
 constexpr Method key_method_table[] = {
     {.name = "createmultisig", .parameters = "nrequired keys address_type?", .run = create_multisig},
-    {.name = "deriveaddresses", .parameters = "descriptor range?", .run = derive_addresses},
+    {.name = "deriveaddresses", .parameters = "descriptor range?", .run_long = derive_addresses},
     {.name = "getdescriptorinfo", .parameters = "descriptor", .run = get_descriptor_info},
     {.name = "signmessagewithprivkey", .parameters = "privkey message", .run = sign_message_with_key},
     {.name = "validateaddress", .parameters = "address", .run = validate_address},
@@ -268,6 +271,7 @@ Outcome<Range> parse_range(const Json* json, const Descriptor& descriptor) {
 Task<Outcome<std::map<Bytes, Expansion>>> expand_all(const array& entries) {
   std::map<Bytes, Expansion> all;
   size_t keys = 0;
+  Slicer slicer;
   for (const Json& entry : entries) {
     const Json whole = entry.is_string() ? Json(object{{"desc", entry}}) : entry;
     CO_TRY(const Options members, Options::parse(&whole, {"desc", "range"}));
@@ -281,8 +285,8 @@ Task<Outcome<std::map<Bytes, Expansion>>> expand_all(const array& entries) {
     for (uint32_t index = range.first; index <= range.last; ++index) {
       CO_TRY(const Expansion expansion, descriptor.expand(index));
       for (const Bytes& script : expansion.scripts) all[script] = expansion;
+      co_await slicer.after_call();
     }
-    co_await long_turn();
   }
   co_return all;
 }

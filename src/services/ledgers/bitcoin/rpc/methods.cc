@@ -42,15 +42,15 @@ std::string usage(const Method& method) {
 }
 
 /// By place; "args" of an object are the first ones.
-Outcome<array> arrange(const Json& params, const std::vector<Parameter>& parameters) {
+Outcome<array> arrange(Json params, const std::vector<Parameter>& parameters) {
   if (params.is_null()) return array{};
-  if (const auto* values = params.if_array()) return *values;
-  const auto* members = params.if_object();
+  if (auto* values = params.if_array()) return std::move(*values);
+  auto* members = params.if_object();
   if (members == nullptr) return refuse(Code::request, "Params must be an array or object");
-  array values;
-  if (const Json* first = members->if_contains("args"); first != nullptr && first->is_array())
-    values = first->get_array();
-  for (const auto& member : *members) {
+  array values(params.storage());
+  if (Json* first = members->if_contains("args"); first != nullptr && first->is_array())
+    values = std::move(first->get_array());
+  for (auto& member : *members) {
     if (member.key() == "args") continue;
     const auto found = std::ranges::find_if(parameters, [&](const Parameter& each) { return each.is(member.key()); });
     if (found == parameters.end()) {
@@ -58,7 +58,7 @@ Outcome<array> arrange(const Json& params, const std::vector<Parameter>& paramet
     }
     const auto place = static_cast<size_t>(found - parameters.begin());
     if (values.size() <= place) values.resize(place + 1);
-    values[place] = member.value();
+    values[place] = std::move(member.value());
   }
   return values;
 }
@@ -97,13 +97,13 @@ Outcome<Json> Methods::help(const Params& params) const {
   return Json(text);
 }
 
-Task<Outcome<Json>> Methods::run(std::string_view name, const Json& params, Call call) const {
-  if (name == "help") co_return help(Params(params.is_array() ? params.get_array() : array{}));
+Task<Outcome<Json>> Methods::run(std::string_view name, Json params, Call call) const {
+  if (name == "help") co_return help(Params(params.is_array() ? std::move(params.get_array()) : array{}));
   const auto found = known_.find(name);
   if (found == known_.end()) co_return refuse(Code::method, "Method not found");
   const Method& method = *found->second.method;
   const auto parameters = parameters_of(method);
-  CO_TRY(array values, arrange(params, parameters));
+  CO_TRY(array values, arrange(std::move(params), parameters));
   const auto needed = static_cast<size_t>(std::ranges::count_if(parameters, &Parameter::is_needed));
   if (values.size() < needed || values.size() > parameters.size()) co_return refuse(Code::misc, "{}", usage(method));
   call.params = Params(std::move(values));

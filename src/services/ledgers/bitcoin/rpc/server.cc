@@ -3,6 +3,7 @@
 #include "engine/base/utf8.h"
 #include "engine/runtime/io.h"
 #include "front/access/scram.h"
+#include "front/service/json_body.h"
 #include "front/service/service.h"
 
 namespace asterism::bitcoin::rpc {
@@ -107,20 +108,20 @@ Task<HttpResponse> Server::answer(HttpRequest request, ledgers::Caller caller) {
   std::optional<std::string> wallet_name;
   if (request.path.starts_with(wallet_path)) wallet_name = request.path.substr(wallet_path.size());
   boost::system::error_code parse_error;
-  const Json body = boost::json::parse(request.body, parse_error);
+  Json body = co_await parse_json_body(request.body, parse_error);
   if (parse_error) {
     const object json{{"result", nullptr}, {"error", error_json({Code::parse, "Parse error"})}, {"id", nullptr}};
     co_return HttpResponse::json(500, to_text(json) + "\n");
   }
   int status = 200;
-  const auto* batch = body.if_array();
+  auto* batch = body.if_array();
   if (batch == nullptr) {
     const Json answered = co_await answer_one(body, wallet_name, caller, status);
     co_return HttpResponse::json(status, to_text(answered) + "\n");
   }
   if (batch->size() > batch_max) co_return HttpResponse::text(413, "too many calls in one batch\n");
   std::string answers = "[";
-  for (const Json& each : *batch) {
+  for (Json& each : *batch) {
     if (answers.size() > 1) answers += ',';
     // The request itself was counted for the first call.
     const Status counted = &each == batch->begin() ? Status() : caller.count_request();
@@ -130,7 +131,7 @@ Task<HttpResponse> Server::answer(HttpRequest request, ledgers::Caller caller) {
       answers += to_text(answer_to(each, refuse(Code::misc, "the answers of the batch are too large: ask for less")));
     } else {
       answers += to_text(co_await answer_one(each, wallet_name, caller, status));
-      co_await yield_now();  // most calls never wait
+      co_await long_turn();  // most calls never wait
     }
   }
   answers += "]\n";
@@ -138,12 +139,12 @@ Task<HttpResponse> Server::answer(HttpRequest request, ledgers::Caller caller) {
 }
 
 /// Bitcoin Core 27 answers as JSON-RPC 1.0 does, whatever version the request names.
-Task<Json> Server::answer_one(const Json& request, const std::optional<std::string>& wallet_name,
+Task<Json> Server::answer_one(Json& request, const std::optional<std::string>& wallet_name,
                               const ledgers::Caller& caller, int& status) {
-  const auto* members = request.if_object();
+  auto* members = request.if_object();
   const auto member = [&](std::string_view name) { return members != nullptr ? members->if_contains(name) : nullptr; };
   const Json* name = member("method");
-  const Json* params = member("params");
+  Json* params = member("params");
   const ledgers::CountedCall counted(caller);
   Outcome<Json> outcome = refuse(Code::request, "Missing method");
   if (name != nullptr && name->is_string()) {
@@ -157,8 +158,9 @@ Task<Json> Server::answer_one(const Json& request, const std::optional<std::stri
                 .wallets = wallets(),
                 .random = random_,
                 .wallet_name = wallet_name,
-                .params = Params({})};
-      outcome = co_await run_as(caller, name->get_string(), params != nullptr ? *params : Json(), std::move(call));
+                .params = Params(boost::json::array(request.storage()))};  // so that they are moved there
+      outcome =
+          co_await run_as(caller, name->get_string(), params != nullptr ? std::move(*params) : Json(), std::move(call));
     }
   }
   counted.end(!outcome);
@@ -166,12 +168,12 @@ Task<Json> Server::answer_one(const Json& request, const std::optional<std::stri
   co_return answer_to(request, std::move(outcome));
 }
 
-Task<Outcome<Json>> Server::run_as(const ledgers::Caller& caller, std::string_view name, const Json& params,
-                                   Call call) {
-  if (std::ranges::count(rewriting_methods, name) == 0) co_return co_await methods_.run(name, params, std::move(call));
+Task<Outcome<Json>> Server::run_as(const ledgers::Caller& caller, std::string_view name, Json params, Call call) {
+  if (std::ranges::count(rewriting_methods, name) == 0)
+    co_return co_await methods_.run(name, std::move(params), std::move(call));
   ledgers::AuditedRewrite rewrite(caller, name);
   if (const Status allowed = rewrite.authorize(); !allowed) co_return refuse(Code::misc, "{}", allowed.error().message);
-  Outcome<Json> outcome = co_await methods_.run(name, params, std::move(call));
+  Outcome<Json> outcome = co_await methods_.run(name, std::move(params), std::move(call));
   rewrite.set_outcome(outcome ? Status() : fail(ErrorCode::invalid_argument, "{}", outcome.error().message));
   co_return outcome;
 }

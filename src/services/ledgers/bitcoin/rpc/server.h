@@ -18,7 +18,7 @@ class Methods {
   Methods();
 
   /// `params` by place or by name. The method's changes are on disk when this completes.
-  Task<Outcome<Json>> run(std::string_view name, const Json& params, Call call) const;
+  Task<Outcome<Json>> run(std::string_view name, Json params, Call call) const;
 
  private:
   struct Known {
@@ -52,9 +52,9 @@ class Server {
   Wallets& wallets();
 
  private:
-  Task<Json> answer_one(const Json& request, const std::optional<std::string>& wallet_name,
-                        const ledgers::Caller& caller, int& status);
-  Task<Outcome<Json>> run_as(const ledgers::Caller& caller, std::string_view name, const Json& params, Call call);
+  Task<Json> answer_one(Json& request, const std::optional<std::string>& wallet_name, const ledgers::Caller& caller,
+                        int& status);
+  Task<Outcome<Json>> run_as(const ledgers::Caller& caller, std::string_view name, Json params, Call call);
   Task<void> keep_cookie();
   bool knows_cookie(const HttpRequest& request) const;
 
