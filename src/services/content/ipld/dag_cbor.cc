@@ -2,6 +2,8 @@
 
 #include <cmath>
 
+#include "engine/base/work.h"
+
 namespace asterism::content {
 
 namespace {
@@ -167,6 +169,7 @@ class CborDecoder {
   }
 
   bool has_more(const CborHead& head, size_t taken) {
+    spend_work(1);
     return head.info == CborHead::indefinite ? !take_break() : taken < head.argument;
   }
 

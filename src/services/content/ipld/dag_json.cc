@@ -5,6 +5,7 @@
 
 #include "engine/base/json_parser.h"
 #include "engine/base/utf8.h"
+#include "engine/base/work.h"
 
 namespace asterism::content {
 
@@ -59,6 +60,7 @@ class JsonDecoder {
 
  private:
   Result<Node> convert(const boost::json::value& value) {
+    spend_work(1);
     if (++values_ > Node::values_max)
       return fail(ErrorCode::too_large, "JSON has more than {} values", Node::values_max);
     if (value.is_bool()) return Node::boolean(value.get_bool());

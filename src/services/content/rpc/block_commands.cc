@@ -105,7 +105,10 @@ Task<Status> dag_get(Call& call) {
   CO_TRY(const uint64_t output_codec, codec_named(call.options.text("output-codec", "dag-json")));
   CO_TRY(ResolvedPath path, co_await call.resolve(call.arguments[0]));
   CO_TRY(Node value, co_await load_value(call.blocks, std::move(path)));
-  auto encode = [output_codec, node = std::move(value)] { return encode_node(output_codec, node); };
+  // The work frees the node too: what it still holds at its end is freed on the core.
+  auto encode = [output_codec, node = std::move(value)]() mutable {
+    return encode_node(output_codec, std::exchange(node, {}));
+  };
   CO_TRY(Bytes bytes, co_await run_computation(call.repository.context.compute, 1ms, std::move(encode)));
   call.reply.set_stream("text/plain");
   call.reply.add_bytes(std::move(bytes));

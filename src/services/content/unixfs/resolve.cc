@@ -2,6 +2,7 @@
 
 #include <span>
 
+#include "engine/runtime/slices.h"
 #include "services/content/ipld/codecs.h"
 #include "services/content/ipld/piece_stream.h"
 #include "services/content/unixfs/hamt.h"
@@ -76,7 +77,9 @@ bool is_missing_link(const Error& error) {
 
 Task<Result<Node>> load_value(BlockSource& source, ResolvedPath path) {
   CO_TRY(const Bytes block, co_await source.get(path.cid));
-  CO_TRY(Node root, decode_node(path.cid.codec, block));
+  Result<Node> decoded;
+  co_await in_slices([&] { decoded = decode_node(path.cid.codec, block); });
+  CO_TRY(Node root, std::move(decoded));
   if (path.remainder.empty()) co_return root;
   const Node* value = &root;
   for (const std::string& segment : path.remainder) {
