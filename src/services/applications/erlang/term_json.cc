@@ -6,6 +6,7 @@
 
 #include "engine/base/json_parser.h"
 #include "engine/base/utf8.h"
+#include "engine/base/work.h"
 #include "services/applications/erlang/big_integer.h"
 #include "services/applications/erlang/external.h"
 
@@ -32,6 +33,7 @@ class JsonWriter {
 
   void write(const Term& term) {
     using enum Term::Kind;
+    spend_work(1);
     if (term.is(integer)) {
       json += fmt::to_string(term.number());
     } else if (term.is(real)) {
@@ -162,6 +164,7 @@ Result<Term> unweighed_json_term(const boost::json::value& value, size_t& weight
 
 /// `weight` is that of all terms that were created so far.
 Result<Term> json_term(const boost::json::value& value, size_t& weight) {
+  spend_work(1);
   TRY(Term term, unweighed_json_term(value, weight));
   return weighed(std::move(term), weight);
 }

@@ -1,6 +1,7 @@
 #include "services/applications/service/routes.h"
 
 #include "engine/base/base64.h"
+#include "engine/runtime/slices.h"
 #include "services/applications/effects.h"
 #include "services/applications/erlang/term_json.h"
 #include "services/applications/objects/reports.h"
@@ -100,10 +101,12 @@ std::vector<ServiceRoute> Routes::all() {
 }
 
 Task<Result<Bytes>> Routes::serve(const Action& action, JsonCall& call) {
-  if (!node_) co_return fail(ErrorCode::unavailable, "this node runs no applications");
   Asked asked{.user = call.sender ? call.sender->role() : "", .name = {}, .body = {}};
   // The router has read fractions and large integers inexactly.
-  CO_TRY(asked.body, term_from_json(call.request.body));
+  Result<Term> body;
+  co_await in_slices([&] { body = term_from_json(call.request.body); });
+  if (!node_) co_return fail(ErrorCode::unavailable, "this node runs no applications");
+  CO_TRY(asked.body, std::move(body));
   if (!call.request.query.empty()) co_return fail(ErrorCode::invalid_argument, "{}", no_plain_object);
   asked.name = member_of(asked.body, "name").text();
   const std::string_view application = action.path == "call" ? application_of(asked.name) : asked.name;
@@ -115,7 +118,8 @@ Task<Result<Bytes>> Routes::serve(const Action& action, JsonCall& call) {
   CO_TRY(const Term outcome, co_await action.run(std::move(asked)));
   if (action.path != "call") co_return term_to_json(outcome);
   // Scripts may compare this answer as text, so its notation is part of the released interface.
-  auto json = term_to_exact_json(outcome, FloatNotation::scientific);
+  Result<std::string> json;
+  co_await in_slices([&] { json = term_to_exact_json(outcome, FloatNotation::scientific); });
   if (!json) co_return fail(json.error().code, "the call has returned, but {}", json.error().message);
   co_return json;
 }
