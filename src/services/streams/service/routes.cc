@@ -14,6 +14,8 @@ namespace {
 namespace json = boost::json;
 
 constexpr uint64_t usual_rows = 1000, usual_seconds = 20, seconds_max = 60;
+/// A text ends at most so long after its client has left.
+constexpr Duration client_recheck = 500ms;
 
 json::object report_json(const SqlError& report) {
   return {{"state", report.state}, {"message", report.message}, {"hint", report.hint}, {"position", report.position}};
@@ -50,9 +52,12 @@ Task<Result<json::object>> query_route(session::Context& sessions, JsonCall& cal
   if (seconds == 0 || seconds > seconds_max)
     co_return fail(ErrorCode::invalid_argument, "seconds are 1 to {}", seconds_max);
   const Duration limit = static_cast<int64_t>(seconds) * 1s;
-  // The handler runs on when its client has left, and a text can have many statements.
+  const auto is_awaited = [&] { return !call.request.has_client_gone(); };
+  (void)is_awaited();  // the server watches from now on
+  // A text can have many statements.
+  const Instant deadline = sessions.executor.now() + limit + seconds_max * 1s;
   CO_TRY(const session::Outcome outcome,
-         co_await with_timeout(limit + seconds_max * 1s, run_for(sessions, call, limit)));
+         co_await with_timeout_unless(client_recheck, is_awaited, deadline, run_for(sessions, call, limit)));
   json::object answer{{"results", json::array()}, {"notices", json::array()}, {"error", nullptr}};
   for (const session::StatementResult& result : outcome.results)
     answer["results"].get_array().push_back(result_json(result));

@@ -4,6 +4,7 @@
 // statement (1,000), and gives each so many seconds (20, and 60 at most). It answers
 //   {"results": [{"columns": [{"name", "type"}], "rows": [[text or null]], "tag", "truncated"}], "notices": [REPORT],
 //    "error": REPORT or null}, where a REPORT is {"state", "message", "hint", "position"}.
+// The text is cancelled when the client closes its connection.
 // POST /streams/relations answers {"relations": [{"name", "kind", "columns", "reads": [name], "options",
 // "definition"}]} with those that the sender may read. Tables and materialized views also have the columns of
 // `asterism_views`.
