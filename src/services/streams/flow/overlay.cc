@@ -4,13 +4,15 @@
 
 namespace asterism::streams {
 
+/// It also stands for the time that a replica needs to apply a pair.
+static constexpr size_t pair_overhead_bytes = 100;
+
 Status Overlay::apply(std::span<const Change> changes) {
   for (const Change& change : changes) TRY_STATUS(put(change.key, change.value));
   return {};
 }
 
 Status Overlay::put(Bytes key, std::optional<Bytes> value) {
-  constexpr size_t pair_overhead_bytes = 100;
   const size_t value_bytes = value ? value->size() : 0;
   if (key.size() + value_bytes > pair_bytes_max)
     return fail(ErrorCode::too_large, "a row in a view's state has more than {} MiB", pair_bytes_max >> 20);
@@ -31,9 +33,13 @@ Status Overlay::merge(Overlay&& upper) {
 std::vector<Bytes> Overlay::parts(size_t part_bytes) const {
   std::vector<Bytes> lists;
   PairListWriter writer;
+  size_t pairs = 0;
   for (const auto& [key, value] : changes()) {
     writer.add(key, value);
-    if (writer.unpacked_bytes() >= part_bytes) lists.push_back(writer.take());
+    ++pairs;
+    if (writer.unpacked_bytes() + pairs * pair_overhead_bytes < part_bytes) continue;
+    lists.push_back(writer.take());
+    pairs = 0;
   }
   if (writer.unpacked_bytes() > 0) lists.push_back(writer.take());
   return lists;

@@ -22,7 +22,7 @@ class Overlay final : public StagedMap {
 
   /// An estimate of their memory.
   size_t bytes() const { return bytes_; }
-  /// As pair lists that end behind `part_bytes`. None if there is no change.
+  /// As pair lists that end behind `part_bytes`, counted as by bytes(). None if there is no change.
   std::vector<Bytes> parts(size_t part_bytes) const;
 
  private:

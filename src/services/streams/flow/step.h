@@ -3,6 +3,7 @@
 
 #include "services/streams/flow/limits.h"
 #include "services/streams/flow/step_state.h"
+#include "services/streams/flow/wave_pace.h"
 #include "services/streams/source/record_page.h"
 
 namespace asterism::streams {
@@ -51,6 +52,7 @@ struct StepOrder {
   Defects defects{};
   std::vector<std::shared_ptr<const proto::Write>> writes{};
   SourceNews news{};
+  Writers writers{};
   /// Then it only deletes: it fills no view, and refuses writes that add rows.
   bool lacks_disk = false;
   /// Rows in one wave: fewer after a wave has passed a limit.

@@ -50,11 +50,15 @@ class SourceStep {
     TRY_STATUS(state_.pass({}));
     add_partitions();
     if (news_.file) TRY_STATUS(read_file_page(*news_.file));
-    if (news_.behind) TRY_STATUS(read_topic_page(*news_.behind, order_.bytes_wanted()));
+    if (news_.behind) {
+      WavePace pace = new_pace();
+      TRY_STATUS(read_topic_page(*news_.behind, order_.bytes_wanted(), pace));
+    }
     const size_t live_bytes_wanted = state_.bytes() + order_.bytes_wanted();
+    WavePace live_pace = new_pace();
     for (const SourceNews::TopicPage& page : news_.live) {
-      TRY_STATUS(read_topic_page(page, live_bytes_wanted));
-      if (!has_room(live_bytes_wanted)) break;
+      TRY_STATUS(read_topic_page(page, live_bytes_wanted, live_pace));
+      if (!has_room(live_bytes_wanted, live_pace)) break;
     }
     mark_filled();
     return delete_dropped();
@@ -65,8 +69,12 @@ class SourceStep {
     return *state_.schema.find(view.plan().inputs[input].relation);
   }
 
+  WavePace new_pace() const { return {order_.writers, order_.wave_rows}; }
+
   /// After a wave has passed a limit, each kind of work has one wave.
-  bool has_room(size_t bytes) const { return state_.bytes() < bytes && order_.wave_rows == wave_rows_max; }
+  bool has_room(size_t bytes, const WavePace& pace) const {
+    return state_.bytes() < bytes && order_.wave_rows == wave_rows_max && pace.has_time();
+  }
 
   void fail_views() {
     for (auto& [id, view] : state_.views) {
@@ -101,20 +109,23 @@ class SourceStep {
     const bool are_started = std::ranges::all_of(state_.views, [](const auto& each) { return each.second.is_started; });
     const bool scans_table = read_by(*reader.view, reader.input).is_table();
     if (!are_started && !scans_table) return {};
+    const size_t bytes_wanted = order_.bytes_wanted();
+    WavePace pace = new_pace();
     do {
-      TRY_STATUS(scan_wave(reader));
-    } while (!reader.progress().is_read() && has_room(order_.bytes_wanted()) && scanned_bytes_ < order_.bytes_wanted());
+      TRY_STATUS(scan_wave(reader, pace.rows()));
+      pace.end_wave();
+    } while (!reader.progress().is_read() && has_room(bytes_wanted, pace) && scanned_bytes_ < bytes_wanted);
     return {};
   }
 
-  SqlStatus scan_wave(SourceReader reader) {
+  SqlStatus scan_wave(SourceReader reader, size_t rows_max) {
     const Bytes prefix = layout::rows(read_by(*reader.view, reader.input).definition.store());
     Changes rows;
     Status decoded;
     std::optional<Bytes> next;
     const auto take = [&](BytesView key, BytesView value) {
       key.remove_prefix(prefix.size());
-      if (rows.size() == order_.wave_rows || (!rows.empty() && scanned_bytes_ >= order_.bytes_wanted())) {
+      if (rows.size() == rows_max || (!rows.empty() && scanned_bytes_ >= order_.bytes_wanted())) {
         next = key;
         return false;
       }
@@ -175,15 +186,17 @@ class SourceStep {
     progress.set_digest(file.digest);
     RecordDecoder decoder(source, needed_by(readers));
     Records rest = file.page.records;
+    WavePace pace = new_pace();
     do {
-      const Records wave = rest.first(std::min(rest.size(), order_.wave_rows));
+      const Records wave = rest.first(std::min(rest.size(), pace.rows()));
       rest = rest.subspan(wave.size());
       const bool ends_file = rest.empty() && file.ends_file;
       progress.set_file(progress.file() + ends_file);
       progress.set_file_offset(ends_file ? 0 : rest.empty() ? file.page.next : rest.front().offset);
       progress.set_is_read(ends_file && file.is_last_file);
       TRY_STATUS(pass_records(source, decoder, file.page, wave, readers));
-    } while (!rest.empty() && has_room(order_.bytes_wanted()));
+      pace.end_wave();
+    } while (!rest.empty() && has_room(order_.bytes_wanted(), pace));
     return {};
   }
 
@@ -199,7 +212,7 @@ class SourceStep {
     return readers;
   }
 
-  SqlStatus read_topic_page(const SourceNews::TopicPage& read, size_t bytes_wanted) {
+  SqlStatus read_topic_page(const SourceNews::TopicPage& read, size_t bytes_wanted, WavePace& pace) {
     const RecordPage& page = *read.page;
     const Entry& source = *state_.schema.find(read.source);
     std::vector<SourceReader> readers = readers_at(read.source, page.partition, read.from);
@@ -217,10 +230,11 @@ class SourceStep {
     const Records all = records_between(page, read.from, read.until);
     Records rest = all;
     do {
-      const Records wave = rest.first(std::min(rest.size(), order_.wave_rows));
+      const Records wave = rest.first(std::min(rest.size(), pace.rows()));
       rest = rest.subspan(wave.size());
       TRY_STATUS(pass_records(source, decoder, page, wave, readers));
-    } while (!rest.empty() && has_room(bytes_wanted));
+      pace.end_wave();
+    } while (!rest.empty() && has_room(bytes_wanted, pace));
     const uint64_t next = rest.empty() ? std::min(page.next, read.until) : rest.front().offset;
     const Records taken = all.first(all.size() - rest.size());
     const uint64_t last_digest = taken.empty() ? 0 : digest_of(taken.back());
@@ -269,7 +283,7 @@ class SourceStep {
   }
 
   SqlStatus delete_dropped() {
-    constexpr size_t keys_max = 8192;
+    const size_t keys_max = order_.writers.wait() ? 1024 : 8192;
     size_t keys = 0, bytes = 0;
     for (const auto& [store, progress] : order_.progress) {
       if (!state_.schema.is_dropped(store)) continue;

@@ -74,6 +74,26 @@ TEST_F(Step, FillsAViewWhileItsTableChanges) {
   EXPECT_NE(right, wrong);
 }
 
+TEST_F(Step, FillsInShortStepsOnlyWhileWritersAreActive) {
+  /// Each wave takes as long as is wanted of it, so it has one row.
+  struct WaveClock final : Clock {
+    Instant now() const override { return {}; }
+    WallTime wall_now() const override { return {}; }
+    Duration thread_time() const override { return ++readings * WavePace::wave_time; }
+    mutable int64_t readings = 0;
+  } clock;
+  define("CREATE TABLE t (k int8, v int8)");
+  for (int64_t key = 0; key < 100; ++key) write("t", {{.row = {key, key}}});
+  define("CREATE MATERIALIZED VIEW counted AS SELECT count(*) FROM t");
+  const auto are_active = std::make_shared<std::atomic<bool>>(true);
+  writers = {.clock = &clock, .are_active = are_active};
+  step();
+  EXPECT_EQ(rows("counted"), std::to_string(WavePace::time_beside_writers / WavePace::wave_time));
+  *are_active = false;
+  step();
+  EXPECT_EQ(rows("counted"), "100");
+}
+
 TEST_F(Step, KeepsAllFilledViewsAtOnePrefixOfATopic) {
   std::mt19937 random(1);
   define("CREATE TABLE s (n int) WITH (topic = 's')");
@@ -231,6 +251,13 @@ TEST_F(Step, DeletesAllKeysOfDroppedRelationsAlsoOnAFullDisk) {
   EXPECT_GT(map.size(), 10'000u);
   settle();
   EXPECT_EQ(map.size(), 1u);  // the writer's record
+}
+
+TEST(FlowOverlay, APartHasFewPairsHoweverShortTheyAre) {
+  const InMemoryMap empty;
+  Overlay overlay(empty);
+  for (int key = 0; key < 1000; ++key) ASSERT_TRUE(overlay.put(std::to_string(key), "v"));
+  for (const Bytes& part : overlay.parts(10'000)) EXPECT_LE(read_pair_list(part)->size(), 100);
 }
 
 TEST(FlowOverlay, ReadsAsTheMapThatItsPartsMake) {

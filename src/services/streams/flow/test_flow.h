@@ -135,6 +135,7 @@ class TestFlow : public TestSchema {
   std::map<RelationId, std::vector<Partition>> topics;
   bool lacks_disk = false;
   Defects defects;
+  Writers writers;
   StepResult latest;
 
  private:
@@ -145,6 +146,7 @@ class TestFlow : public TestSchema {
             .version = version_++,
             .progress = *read_progress(map),
             .defects = defects,
+            .writers = writers,
             .lacks_disk = lacks_disk,
             .wave_rows = latest.wave_rows};
   }

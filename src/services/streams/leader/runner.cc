@@ -11,6 +11,8 @@ namespace {
 constexpr Duration recheck = 2s;
 constexpr Duration step_retry = 50ms;
 constexpr size_t step_writes_max = 256;
+/// After a write, other steps stay short for so long.
+constexpr Duration next_write_patience = 5s;
 
 Duration cost_of(const StepOrder& order) {
   size_t records = order.writes.size() + (order.news.behind ? order.news.behind->page->records.size() : 0);
@@ -85,6 +87,13 @@ Task<SqlStatus> FlowRunner::advance() {
   co_return written ? read : written;
 }
 
+Writers FlowRunner::writers_of(const Schema& schema) {
+  const auto is_table = [](const auto& each) { return each.second->is_table(); };
+  if (flow_ != flow_of_tables || std::ranges::none_of(schema.by_store, is_table)) return {};
+  *are_writers_active_ = !writes_.empty() || tasks_.executor().now() < writers_active_until_;
+  return {.clock = &flows_.context.clock, .are_active = are_writers_active_};
+}
+
 bool FlowRunner::has_source_work(const StepOrder& order) const {
   const SourceNews& news = order.news;
   if (!news.live.empty() || news.behind || news.file || !news.failures.empty() || !news.refusals.empty()) return true;
@@ -136,6 +145,7 @@ Task<SqlStatus> FlowRunner::take_step(bool takes_writes) {
     if (!lacks_disk_) order.news = co_await tenure_->sources.read(*order.schema, order.progress);
     order.news.refusals = tenure_->sinks.refusals();
     if (!is_unchanged() || !has_source_work(order)) co_return SqlStatus();
+    order.writers = writers_of(*order.schema);
   }
   order.now = context.clock.wall_now();
   order.part_bytes = std::min<size_t>(step_part_bytes, context.member.record_bytes_max() / 8);
@@ -214,6 +224,8 @@ Task<Result<SqlStatus>> FlowRunner::write(std::shared_ptr<const proto::Write> wr
   const size_t bytes = write->ByteSizeLong();
   if (write_bytes_ + bytes > waiting_write_bytes_max) co_return fail(ErrorCode::overloaded, "too many writes wait");
   write_bytes_ += bytes;
+  *are_writers_active_ = true;
+  writers_active_until_ = tasks_.executor().now() + next_write_patience;
   OneShot<SqlStatus> outcome;
   writes_.push_back({.write = std::move(write), .start_by = start_by, .outcome = outcome.sender()});
   if (start_by != Instant::never()) refuse_late_writes();

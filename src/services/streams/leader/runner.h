@@ -47,6 +47,7 @@ class FlowRunner {
   void resign();
   Task<SqlStatus> advance();
   Task<SqlStatus> take_step(bool takes_writes);
+  Writers writers_of(const Schema& schema);
   bool has_source_work(const StepOrder& order) const;
   void answer_writes(std::vector<SqlStatus> outcomes, const Status& committed);
   void refuse_late_writes();
@@ -60,6 +61,8 @@ class FlowRunner {
   std::deque<WaitingWrite> writes_;
   size_t writes_in_step_ = 0;  // the first ones of writes_, which the running step may commit
   size_t write_bytes_ = 0;
+  Instant writers_active_until_;
+  const std::shared_ptr<std::atomic<bool>> are_writers_active_ = std::make_shared<std::atomic<bool>>(false);
   size_t wave_rows_ = wave_rows_max;
   bool lacks_disk_ = false;
   Backoff retry_pauses_;
