@@ -16,6 +16,8 @@ namespace asterism::keys::zookeeper {
 namespace {
 
 constexpr size_t handshake_bytes_max = 1024;
+/// One such request is decoded in a turn of the loop.
+constexpr size_t large_request_bytes = 64 << 10;
 /// Writes and local requests do not renew a session. The connection renews it with them, at most so often.
 constexpr Duration renew_after = 250ms;
 /// For a client to take the last replies.
@@ -129,6 +131,7 @@ class Connection final : Rounds::Client {
   Task<Status> receive_requests() {
     CO_TRY(BytesView frame, co_await receive_frame(input_, request_bytes_max));
     arrived_at_ = now();
+    if (frame.size() >= large_request_bytes) co_await long_turn();
     while (arrived_.size() < round_reads_max) {
       Result<Request> request = Request::decode(frame);
       // The requests before a malformed one are served first.

@@ -1,5 +1,6 @@
 #include "services/keys/zookeeper/reads.h"
 
+#include "engine/base/work.h"
 #include "services/keys/zookeeper/acl.h"
 #include "services/keys/zookeeper/defects.h"
 #include "services/keys/zookeeper/limits.h"
@@ -113,7 +114,8 @@ Result<proto::Reply> Reader::list_children(const Request& request, const proto::
   uint32_t left = znode.children();
   const auto list = [&](BytesView key, BytesView) {
     out.field(key.substr(range.from.size()));
-    return --left > 0 && body.size() <= reply_bytes_max;
+    const bool is_wanted = spend_work(1);
+    return --left > 0 && body.size() <= reply_bytes_max && is_wanted;
   };
   if (left > 0) TRY_STATUS(map_.scan(range.from, range.to, list));
   work_ += (znode.children() - left) * work_of_key;
