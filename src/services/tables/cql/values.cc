@@ -5,6 +5,7 @@
 #include <charconv>
 #include <cmath>
 
+#include "engine/base/work.h"
 #include "services/tables/language/literal.h"
 #include "services/tables/language/vector_value.h"
 
@@ -123,7 +124,9 @@ std::vector<MaybeView> split_collection(const DataType& type, BytesView value) {
   ByteReader in(value);
   uint64_t left = type.has_fields() ? type.arguments().size() : in.u32_be();
   if (type.kind() == TypeKind::map) left *= 2;
+  items.reserve(std::min<uint64_t>(left, in.remaining() / sizeof(int32_t)));
   for (; left > 0 && !in.failed() && !(in.at_end()); --left) {
+    spend_work(1);
     const auto size = static_cast<int32_t>(in.u32_be());
     if (size < 0) {
       items.emplace_back();
@@ -142,6 +145,7 @@ Bytes join_collection(TypeKind kind, std::span<const MaybeView> items) {
   const size_t count = kind == TypeKind::map ? items.size() / 2 : items.size();
   if (kind != TypeKind::tuple && kind != TypeKind::udt) out.u32_be(static_cast<uint32_t>(count));
   for (const MaybeView& item : items) {
+    spend_work(1);
     out.u32_be(item ? static_cast<uint32_t>(item->size()) : null_size);
     if (item) out.raw(*item);
   }
