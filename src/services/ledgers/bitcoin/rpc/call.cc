@@ -41,23 +41,26 @@ std::string format_number(double value) {
   return fmt::format("{}{}.{:08}", *satoshis < 0 ? "-" : "", positive / coin, positive % coin);
 }
 
-void write(std::string& out, const Json& value) {
+/// Stops behind `bytes_wanted`.
+void write(std::string& out, const Json& value, size_t bytes_wanted) {
   if (const auto* number = value.if_double()) {
     out += format_number(*number);
   } else if (const auto* array = value.if_array()) {
     out += '[';
     for (const Json& item : *array) {
+      if (out.size() > bytes_wanted) return;
       if (&item != array->data()) out += ',';
-      write(out, item);
+      write(out, item, bytes_wanted);
     }
     out += ']';
   } else if (const auto* object = value.if_object()) {
     out += '{';
     for (const auto& member : *object) {
+      if (out.size() > bytes_wanted) return;
       if (out.back() != '{') out += ',';
       out += boost::json::serialize(member.key());
       out += ':';
-      write(out, member.value());
+      write(out, member.value(), bytes_wanted);
     }
     out += '}';
   } else {
@@ -71,7 +74,7 @@ RpcError::RpcError(const Error& error) : code(code_of(error)), message(error.mes
 
 std::string to_text(const Json& value) {
   std::string text;
-  write(text, value);
+  write(text, value, SIZE_MAX);
   return text;
 }
 
@@ -81,8 +84,10 @@ const Json* Params::find(size_t place) const {
 
 std::unexpected<RpcError> Params::wrong(size_t place, std::string_view expected) const {
   if (find(place) == nullptr) return refuse(Code::misc, "parameter {} is missing, which is {}", place + 1, expected);
+  std::string beginning;
+  write(beginning, values_[place], ledgers::shown_bytes_max);
   return refuse(Code::type, "Wrong type passed: parameter {} is {}, and not {}", place + 1, expected,
-                ledgers::shown(to_text(values_[place])));
+                ledgers::shown(beginning));
 }
 
 Outcome<std::string> Params::text(size_t place) const {
