@@ -90,7 +90,9 @@ python_test(keys.clients 200 keys tests/keys --ignore tests/keys/test_redis.py -
             --ignore tests/keys/test_zookeeper.py)
 python_test(keys.faults 200 keys tests/keys/test_redis_faults.py -m "not long")
 python_test(streams.clients 120 streams tests/streams --ignore tests/streams/test_stream_faults.py
-            --ignore tests/streams/test_random_sql.py --ignore tests/streams/test_views.py)
+            --ignore tests/streams/test_random_sql.py --ignore tests/streams/test_views.py
+            --ignore tests/streams/test_large_statements.py)
+python_test(streams.large 90 streams tests/streams/test_large_statements.py)
 python_test(streams.random 90 streams tests/streams/test_random_sql.py)
 add_test(NAME long.streams CONFIGURATIONS long
          COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider -m long tests/streams

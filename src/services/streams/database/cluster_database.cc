@@ -4,7 +4,6 @@
 #include "services/streams/catalog/changes.h"
 #include "services/streams/database/readers.h"
 #include "services/streams/flow/layout.h"
-#include "services/streams/flow/row_list.h"
 
 namespace asterism::streams {
 
@@ -31,21 +30,6 @@ void warn_about(const Requester& requester, const Relation& view, const proto::P
                                                   view.name, progress.errors()));
   warning.hint = fmt::format("SELECT * FROM errors({}) shows them.", view.name);
   requester.notify(warning);
-}
-
-SqlResult<Bytes> removals_first(const Changes& changes) {
-  Bytes list, row;
-  for (const bool removes : {true, false}) {
-    for (const Change& change : changes) {
-      if (change.weight == 0 || (change.weight < 0) != removes) continue;
-      row.clear();
-      append_row(change.row, row);
-      if (row.size() > row_bytes_max)
-        return sql_error(sqlstate::program_limit_exceeded, "a row has at most {} MiB", row_bytes_max >> 20);
-      append_change(change.weight, row, list);
-    }
-  }
-  return list;
 }
 
 }  // namespace
@@ -161,14 +145,12 @@ Task<SqlStatus> ClusterDatabase::write(const Requester& requester, std::vector<T
   for (TableChanges& table : tables) {
     CO_TRY(const Entry* entry, entry_of(*flows_.catalog.schema(), *table.table));
     CO_TRY_STATUS(check(requester, Permission::write, *table.table));
-    CO_TRY(Bytes list, removals_first(std::exchange(table.changes, {})));
-    CO_TRY(Bytes expected, removals_first(std::exchange(table.expected, {})));
-    bytes += list.size() + expected.size();
-    if (list.empty() && expected.empty()) continue;
+    bytes += table.changes.size() + table.expected.size();
+    if (table.changes.empty() && table.expected.empty()) continue;
     proto::Write::Table& part = *write.add_tables();
     part.set_store(entry->definition.store());
-    part.set_changes(std::move(list));
-    part.set_expected(std::move(expected));
+    part.set_changes(std::move(table.changes));
+    part.set_expected(std::move(table.expected));
   }
   if (bytes > write_bytes_max)
     co_return sql_error(sqlstate::program_limit_exceeded, "a transaction changes at most {} MiB of rows",

@@ -44,11 +44,12 @@ class ChangeFeed {
   virtual Task<SqlResult<Page>> next() = 0;
 };
 
+/// Both are row lists (flow/row_list.h), whose values have their columns' types.
 struct TableChanges {
   std::shared_ptr<const Relation> table;
-  Changes changes{};  // consolidated; values have their columns' types
+  Bytes changes{};  // consolidated, removals first
   /// Rows of which the table must still have so many copies: those that were removed and added again.
-  Changes expected{};
+  Bytes expected{};
 };
 
 struct RelationStatus {

@@ -1,6 +1,8 @@
 #include "services/streams/database/flow_client.h"
 
 #include "engine/base/retry.h"
+#include "engine/runtime/compute.h"
+#include "services/streams/flow/limits.h"
 
 namespace asterism::streams {
 
@@ -15,6 +17,12 @@ SqlResult<proto::Reply> read_reply(BytesView answer) {
   TRY_STATUS(group_set::parse(answer, reply));
   if (reply.has_refusal()) return std::unexpected(SqlError(reply.refusal().state(), reply.refusal().message()));
   return reply;
+}
+
+Task<Result<Bytes>> encode_off_core(Compute& compute, proto::Request request) {
+  return run_computation(compute, 1ms, [owned = std::move(request)]() mutable -> Result<Bytes> {
+    return std::exchange(owned, {}).SerializeAsString();
+  });
 }
 
 /// To be appended to an encoded request: Protocol Buffers merges concatenated messages.
@@ -66,7 +74,13 @@ Task<SqlResult<FlowClient::Answer>> FlowClient::call_leader(uint32_t flow, proto
   const bool writes = request.has_write();
   request.set_flow(flow);
   request.set_catalog_version(flows_.catalog.schema()->version);
-  const Buffers payload{Buffer(std::exchange(request, {}).SerializeAsString())};
+  Bytes encoded;
+  if (writes && request.ByteSizeLong() > write_on_core_bytes_max) {
+    CO_TRY(encoded, co_await encode_off_core(context.compute, std::move(request)));
+  } else {
+    encoded = std::exchange(request, {}).SerializeAsString();
+  }
+  const Buffers payload{Buffer(std::move(encoded))};
   const Instant until = context.executor.now() + limit;
   // A node that is behind does not know a new flow yet.
   while (!flows_.groups.id(flow) && context.executor.now() < until) co_await sleep_for(leader_poll);

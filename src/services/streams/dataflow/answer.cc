@@ -4,39 +4,49 @@
 
 #include "engine/base/assert.h"
 #include "services/streams/dataflow/step.h"
-#include "services/streams/types/work_meter.h"
 
 namespace asterism::streams {
 
 namespace {
 
-/// What a node of a std::map with two strings takes beside their bytes.
-constexpr size_t map_node_bytes = 112;
-
-Row row_in_key(BytesView key, size_t order_bytes) {
-  ByteReader in(key.substr(order_bytes));
-  Result<Row> row = read_row(in);
-  ASSERT(row.has_value());
-  return std::move(*row);
-}
+/// Sixteenths of Options::bytes_max. Two operators hold a wave at a time.
+constexpr uint64_t state_part = 8, sorted_part = 4, wave_part = 2, errors_part = 1;
+/// StepLimits::spare_bytes, as a multiple of the memory of the page.
+constexpr uint64_t spare_pages = 4;
+/// Sorted and spilled rows are decoded so many at a time, by memory_of().
+constexpr uint64_t decoded_bytes = 64 << 10;
 
 SqlError error_of_row(const Row& row) { return {std::get<std::string>(row[0]), std::get<std::string>(row[1])}; }
 
-}  // namespace
-
-Status Answer::State::apply(std::span<const Change> changes) {
-  for (const Change& change : changes) {
-    if (!count_work(row_work)) return fail(ErrorCode::closed, "the computation was stopped");
-    TRY(const std::optional<Bytes> old, map_.get(change.key));
-    if (old) bytes_ -= map_node_bytes + change.key.size() + old->size();
-    if (change.value) bytes_ += map_node_bytes + change.key.size() + change.value->size();
-    TRY_STATUS(map_.apply(std::span(&change, 1)));
+SqlStatus add_all(const Changes& changes, ChangeStore* spilled, ChangeStore& to) {
+  for (const Change& change : changes) TRY_STATUS(to.add(change));
+  for (ChangeStore::Position position; spilled != nullptr && !position.has_ended;) {
+    TRY(const Changes some, spilled->read(position, decoded_bytes));
+    for (const Change& change : some) TRY_STATUS(to.add(change));
   }
   return {};
 }
 
+/// Fails with the first of the errors, if there is one.
+SqlStatus check_errors(ChangeStore& errors) {
+  for (ChangeStore::Position position; !position.has_ended;) {
+    TRY(const Changes first, errors.read(position, 1));
+    if (first.empty()) continue;
+    TRY_STATUS(change_count(first[0].weight, 0));
+    return std::unexpected(error_of_row(first[0].row));
+  }
+  return {};
+}
+
+}  // namespace
+
 Answer::Answer(Plan plan, Options options)
-    : plan_(std::move(plan)), options_(std::move(options)), inputs_(plan_.inputs.size()) {
+    : plan_(std::move(plan)),
+      options_(std::move(options)),
+      inputs_(plan_.inputs.size()),
+      state_(part_of_memory(state_part), Fold::newest),
+      sorted_(part_of_memory(sorted_part), options_.order),
+      errors_(part_of_memory(errors_part), {}) {
   const size_t width = plan_.operators.back().types.size();
   ASSERT(options_.visible_columns <= width);
   for (const SortKey& key : options_.order) ASSERT(key.column < width);
@@ -44,6 +54,15 @@ Answer::Answer(Plan plan, Options options)
     for (Input& input : plan_.inputs) input.only_appends = true;
   take_over_limit();
   only_appends_ = only_appends(plan_);
+}
+
+Spill Answer::part_of_memory(uint64_t sixteenths) const {
+  if (options_.scratch == nullptr) return {};
+  return {.folder = options_.scratch, .bytes_max = options_.bytes_max * sixteenths / 16};
+}
+
+uint64_t Answer::memory_bytes() const {
+  return state_.memory_bytes() + queued_bytes_ + sorted_.memory_bytes() + errors_.memory_bytes();
 }
 
 /// Any rows satisfy a LIMIT without ORDER BY, so the first ones are taken. Top would read all to find the least.
@@ -77,36 +96,50 @@ SqlStatus Answer::finish() {
   if (status_ && is_first_ && !is_complete()) status_ = step();
   is_finished_ = true;
   // Both may be large, and the thread that takes the rows should not have to free them.
-  state_ = State();
+  state_ = SpillingMap({}, Fold::newest);
   plan_ = Plan();
-  if (status_) status_ = check_counts(sorted_);
-  if (status_) status_ = check_counts(errors_);
-  if (!status_ || errors_.empty()) return status_;
-  const auto& [key, copies] = *errors_.begin();
-  status_ = std::unexpected(error_of_row(row_in_key(key, copies.order_bytes)));
+  if (status_) status_ = check_errors(errors_);
   return status_;
 }
 
+StepLimits Answer::step_limits() const {
+  if (options_.scratch == nullptr)
+    return {.bytes_max = options_.bytes_max - memory_bytes(), .work_max = options_.work_max};
+  StepLimits limits{.work_max = options_.work_max, .waves = part_of_memory(wave_part)};
+  // An aggregate, an UPDATE or a DELETE yields each row of the page twice. A DELETE must work on a full disk.
+  for (const StepInput& input : inputs_)
+    for (const Change& change : input.changes) limits.spare_bytes += spare_pages * memory_of(change.row);
+  return limits;
+}
+
 SqlStatus Answer::step() {
-  const StepLimits limits{.bytes_max = options_.bytes_max - state_.bytes() - result_bytes_,
-                          .work_max = options_.work_max};
+  const StepLimits limits = step_limits();
+  const bool may_spill = options_.scratch != nullptr;
   SqlResult<StepOutput> output = run_step(plan_, inputs_, std::exchange(is_first_, false), state_, limits);
   if (!output) {
-    const bool lacks_memory = output.error() == too_many_bytes(limits.bytes_max);
+    const bool lacks_memory = !may_spill && output.error() == too_many_bytes(limits.bytes_max);
     return std::unexpected(lacks_memory ? out_of_memory() : output.error());
   }
-  for (const Change& error : output->errors) {
-    // The error is never retracted.
-    if (only_appends_) return std::unexpected(error_of_row(error.row));
-    TRY_STATUS(sort_in(error, {}, errors_));
-  }
-  for (Change& change : output->rows) {
-    if (is_streaming())
-      queue(std::move(change));
-    else
-      TRY_STATUS(sort_in(change, options_.order, sorted_));
-  }
-  if (state_.bytes() + result_bytes_ > options_.bytes_max) return std::unexpected(out_of_memory());
+  TRY_STATUS(take_errors(*output));
+  TRY_STATUS(take_rows(std::move(*output)));
+  if (!may_spill && memory_bytes() > options_.bytes_max) return std::unexpected(out_of_memory());
+  return {};
+}
+
+SqlStatus Answer::take_errors(const StepOutput& output) {
+  if (!only_appends_) return add_all(output.errors, output.spilled_errors.get(), errors_);
+  // No error is ever retracted.
+  if (output.spilled_errors != nullptr) return check_errors(*output.spilled_errors);
+  if (output.errors.empty()) return {};
+  return std::unexpected(error_of_row(output.errors[0].row));
+}
+
+SqlStatus Answer::take_rows(StepOutput output) {
+  if (!is_streaming()) return add_all(output.rows, output.spilled_rows.get(), sorted_);
+  if (output.spilled_rows != nullptr || !unread_.empty())
+    unread_.push_back({.rows = std::move(output.rows), .spilled = std::move(output.spilled_rows)});
+  else
+    for (Change& change : output.rows) queue(std::move(change));
   return {};
 }
 
@@ -123,28 +156,30 @@ void Answer::queue(Change change) {
   if (copies == 0) return;
   change.weight = static_cast<int64_t>(copies);
   change.row.resize(options_.visible_columns);
-  result_bytes_ += memory_of(change.row);
+  queued_bytes_ += memory_of(change.row);
   queued_.push_back(std::move(change));
 }
 
-SqlStatus Answer::sort_in(const Change& change, std::span<const SortKey> order, SortedRows& rows) {
-  Bytes key;
-  for (const SortKey& sort_key : order) append_key(change.row[sort_key.column], key, sort_key.direction);
-  const size_t order_bytes = key.size();
-  append_row(change.row, key);
-  const size_t bytes = map_node_bytes + key.size();
-  TRY_STATUS(charge_work(bytes));
-  const auto [found, is_new] = rows.try_emplace(std::move(key), Copies{.order_bytes = order_bytes});
-  if (is_new) result_bytes_ += bytes;
-  TRY(found->second.count, add_weights(found->second.count, change.weight));
-  if (found->second.count != 0) return {};
-  rows.erase(found);
-  result_bytes_ -= bytes;
+SqlStatus Answer::queue_from(ChangeStore& store) {
+  TRY(Changes changes, store.read(position_, decoded_bytes));
+  for (Change& change : changes) {
+    TRY_STATUS(change_count(change.weight, 0));
+    queue(std::move(change));
+  }
   return {};
 }
 
-SqlStatus Answer::check_counts(const SortedRows& rows) {
-  for (const auto& [key, copies] : rows) TRY_STATUS(change_count(copies.count, 0));
+/// Afterwards queued_ is empty only if no row can be taken now.
+SqlStatus Answer::queue_more() {
+  while (queued_.empty() && !unread_.empty()) {
+    Unread& first = unread_.front();
+    for (Change& change : first.rows) queue(std::move(change));
+    if (first.spilled != nullptr) TRY_STATUS(queue_from(*first.spilled));
+    if (first.spilled != nullptr && !position_.has_ended && !is_complete()) continue;
+    unread_.pop_front();
+    position_ = {};
+  }
+  while (queued_.empty() && is_finished_ && !is_streaming() && !position_.has_ended) TRY_STATUS(queue_from(sorted_));
   return {};
 }
 
@@ -154,24 +189,18 @@ SqlError Answer::out_of_memory() const {
   return error;
 }
 
-void Answer::queue_next_sorted() {
-  const auto next = sorted_.extract(sorted_.begin());
-  result_bytes_ -= map_node_bytes + next.key().size();
-  queue({.row = row_in_key(next.key(), next.mapped().order_bytes), .weight = next.mapped().count});
-}
-
 std::vector<Row> Answer::take(size_t rows_max) {
   std::vector<Row> rows;
   while (status_ && rows.size() < rows_max) {
-    if (queued_.empty() && is_finished_ && !sorted_.empty()) queue_next_sorted();
-    if (queued_.empty()) break;
+    if (queued_.empty()) status_ = queue_more();
+    if (!status_ || queued_.empty()) break;
     Change& next = queued_.front();
     --next.weight;
     if (next.weight > 0) {
       rows.push_back(next.row);
       continue;
     }
-    result_bytes_ -= memory_of(next.row);
+    queued_bytes_ -= memory_of(next.row);
     rows.push_back(std::move(next.row));
     queued_.pop_front();
   }

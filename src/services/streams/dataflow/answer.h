@@ -1,9 +1,10 @@
-// The rows of a plain SELECT: its plan, run once over pages of its inputs. Pure; one thread at a time may use it.
+// The rows of a plain SELECT: its plan, run once over pages of its inputs. One thread at a time may use it.
 #pragma once
 
 #include <deque>
+#include <list>
 
-#include "services/streams/dataflow/dataflow.h"
+#include "services/streams/dataflow/change_store.h"
 
 namespace asterism::streams {
 
@@ -13,8 +14,10 @@ class Answer {
   struct Options {
     std::vector<SortKey> order{};
     size_t visible_columns = 0;  // the first ones of the plan's rows
-    /// Of the state, the rows that were not taken yet, and those of the running step. Beyond it: out_of_memory.
+    /// Of the state, the rows that were not taken yet, and those of the running step. Beyond it they go to files in
+    /// `scratch`, which must outlive the answer. Without that: out_of_memory.
     uint64_t bytes_max = 256 << 20;
+    ScratchFolder* scratch = nullptr;
     /// No page retracts a row, whatever Input::only_appends says. It saves much state.
     bool inputs_only_append = false;
     /// For each page. Beyond it: program_limit_exceeded.
@@ -30,8 +33,11 @@ class Answer {
   SqlStatus finish();
 
   /// Removes and returns the next rows. Before finish() there are some only if is_streaming(). After it, none means
-  /// that all were taken.
+  /// that all were taken, or that status() has an error.
   std::vector<Row> take(size_t rows_max);
+  const SqlStatus& status() const { return status_; }
+  /// Whether take() may have to wait for the disk.
+  bool reads_files() const { return !unread_.empty() || (is_finished_ && sorted_.has_files()); }
 
   /// Whether rows can be taken as pages come: the plan only appends, and there is no order. Rows then keep their
   /// input's order, except that joins yield them key by key.
@@ -40,39 +46,29 @@ class Answer {
   bool is_complete() const { return rows_wanted_ == 0; }
 
  private:
-  /// Keeps count of its memory.
-  class State final : public OrderedMap {
-   public:
-    Result<std::optional<Bytes>> get(BytesView key) const override { return map_.get(key); }
-    Status scan(BytesView from, BytesView to, const Visit& visit) const override { return map_.scan(from, to, visit); }
-    Status apply(std::span<const Change> changes) override;
-    uint64_t bytes() const { return bytes_; }
-
-   private:
-    InMemoryMap map_;
-    uint64_t bytes_ = 0;
+  /// What a step has yielded for a streaming answer.
+  struct Unread {
+    Changes rows;
+    std::shared_ptr<ChangeStore> spilled;
   };
 
-  struct Copies {
-    int64_t count = 0;
-    size_t order_bytes = 0;  // where the row begins in its key
-  };
-  /// By the order's keys, followed by append_row().
-  using SortedRows = std::map<Bytes, Copies>;
-
+  Spill part_of_memory(uint64_t sixteenths) const;
+  uint64_t memory_bytes() const;
   void take_over_limit();
   SqlStatus step();
+  StepLimits step_limits() const;
+  SqlStatus take_errors(const StepOutput& output);
+  SqlStatus take_rows(StepOutput output);
   void queue(Change change);
-  SqlStatus sort_in(const Change& change, std::span<const SortKey> order, SortedRows& rows);
-  static SqlStatus check_counts(const SortedRows& rows);
+  SqlStatus queue_more();
+  SqlStatus queue_from(ChangeStore& store);
   SqlError out_of_memory() const;
-  void queue_next_sorted();
 
   Plan plan_;
   Options options_;
   bool only_appends_ = false;
   std::vector<StepInput> inputs_;
-  State state_;
+  SpillingMap state_;
   bool is_first_ = true, is_finished_ = false;
   SqlStatus status_;
 
@@ -81,8 +77,10 @@ class Answer {
   std::optional<uint64_t> rows_wanted_;
 
   std::deque<Change> queued_;  // their visible columns
-  SortedRows sorted_, errors_;
-  uint64_t result_bytes_ = 0;  // of those three
+  uint64_t queued_bytes_ = 0;
+  std::list<Unread> unread_;  // from the first step that has spilled on
+  SortedChanges sorted_, errors_;
+  ChangeStore::Position position_;  // in the first of unread_, or in sorted_
 };
 
 }  // namespace asterism::streams

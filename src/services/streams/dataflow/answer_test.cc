@@ -4,6 +4,7 @@
 
 #include "services/streams/dataflow/test_oracle.h"
 #include "services/streams/dataflow/test_random_plans.h"
+#include "services/streams/spill/test_scratch.h"
 
 namespace asterism::streams::answer_test {
 
@@ -103,6 +104,62 @@ TEST(Answer, RandomPlansYieldWhatTheyWouldFromScratch) {
     for (const std::string& text : taken(answer)) ++rows[text];
     ASSERT_EQ(rows, oracle.errors.empty() ? oracle.rows : Bag()) << seed;
   }
+}
+
+/// With so little memory, operators spill what they yield too, and their readers take it in waves.
+TEST(Answer, RandomPlansYieldTheSameWhenTheySpill) {
+  TestScratch scratch;
+  size_t spilled = 0;
+  for (uint64_t seed = 0; seed < 1500; ++seed) {
+    RandomPlans random(seed);
+    const Plan plan = random.plan();
+    const auto* root = std::get_if<op::Top>(&plan.operators.back().does);
+    Answer::Options options{.visible_columns = plan.operators.back().types.size(),
+                            .inputs_only_append = !random.one_in(4)};
+    if (root != nullptr || random.one_in(2)) options.order = {{}};
+    Answer in_memory(plan, options);
+    options.bytes_max = random.below(3000);
+    options.scratch = &scratch.folder;
+    Answer answer(plan, options);
+    const uint64_t written_before = scratch.folder.written_bytes();
+    for (size_t page = 0; page < 8; ++page) {
+      const size_t input = (seed % 3 == 0 ? page : page / 4 + seed) % 2;
+      const bool is_last = seed % 3 == 0 ? page >= 6 : page % 4 == 3;
+      Changes changes(random.below(4));
+      for (Change& change : changes) change.row = random.row();
+      (void)in_memory.add(input, changes, is_last);
+      (void)answer.add(input, changes, is_last);
+    }
+    const SqlStatus finished = in_memory.finish();
+    if (!finished && finished.error().state.starts_with("5")) continue;  // a limit
+    ASSERT_EQ(answer.finish().has_value(), finished.has_value()) << seed;
+    std::vector<std::string> expected = taken(in_memory, 100'000), rows = taken(answer, 100'000);
+    if (options.order.empty()) {
+      if (expected.size() == 100'000) continue;
+      std::ranges::sort(expected);
+      std::ranges::sort(rows);
+    }
+    ASSERT_EQ(rows, expected) << seed;
+    spilled += scratch.folder.written_bytes() > written_before;
+  }
+  EXPECT_GT(spilled, 750);
+  EXPECT_EQ(scratch.files(), 0);
+}
+
+TEST(Answer, RowsThatSpillKeepTheirOrder) {
+  TestScratch scratch;
+  PlanBuilder builder;
+  op::Values values;
+  std::vector<std::string> expected;
+  for (int64_t number = 1000; number > 0; --number) {
+    values.rows.push_back(integers({number}));
+    expected.push_back(std::to_string(number));
+  }
+  builder.map({.from = builder.add({.does = values, .types = {Type::int8}}), .outputs = {column_at(0)}});
+  Answer answer(builder.plan, {.visible_columns = 1, .bytes_max = 10'000, .scratch = &scratch.folder});
+  ASSERT_TRUE(answer.finish() && answer.reads_files());
+  EXPECT_EQ(taken(answer), expected);
+  EXPECT_EQ(scratch.files(), 0);
 }
 
 }  // namespace asterism::streams::answer_test

@@ -1,6 +1,7 @@
 #include "services/streams/dataflow/dataflow.h"
 
 #include <algorithm>
+#include <boost/container/small_vector.hpp>
 #include <boost/unordered/unordered_flat_map.hpp>
 
 #include "engine/base/assert.h"
@@ -10,6 +11,19 @@
 namespace asterism::streams {
 
 namespace {
+
+/// Whether it retracts nothing in any wave, if its sources do not. The others may retract what an earlier wave yielded.
+bool appends_in_waves(const Operator& computed) {
+  if (const auto* join = std::get_if<op::Join>(&computed.does)) return join->kind == op::Join::Kind::inner;
+  return !std::holds_alternative<op::Aggregate>(computed.does) && !std::holds_alternative<op::Top>(computed.does);
+}
+
+/// Whether it may read very many stored rows for each wave, however small that is.
+bool needs_large_waves(const Operator& computed) {
+  constexpr uint64_t few_rows = 10'000;
+  const auto* top = std::get_if<op::Top>(&computed.does);
+  return top != nullptr && (top->offset > few_rows || (top->limit ? *top->limit > few_rows : top->is_numbered));
+}
 
 /// Takes one step's changes through the operators, in their order.
 class PlanStep {
@@ -33,24 +47,41 @@ class PlanStep {
       else
         TRY_STATUS(run_operator(place));
     }
-    Changes rows = std::move(yields_.back().owned);
+    Yield& last = yields_.back();
     if (std::holds_alternative<op::Scan>(plan_.operators.back().does)) {
-      OperatorOutput copy(budget_, errors_);
-      for (const Change& change : yields_.back().changes) TRY_STATUS(copy.add(change.row, change.weight));
-      rows = copy.take_rows();
+      last.owned.keeps_order = traits_.back().only_appends;
+      last.owned.spare_bytes = budget_.limits().spare_bytes;
+      OperatorOutput copy(budget_, last.owned, errors_);
+      for (const Change& change : last.changes) TRY_STATUS(copy.add(change.row, change.weight));
     }
-    return StepOutput{.rows = std::move(rows), .errors = std::move(errors_)};
+    if (has_had_waves_) consolidate(errors_.held);
+    return StepOutput{.rows = std::move(last.owned.held),
+                      .errors = std::move(errors_.held),
+                      .spilled_rows = std::move(last.owned.spilled),
+                      .spilled_errors = std::move(errors_.spilled)};
   }
 
  private:
   /// What an operator has yielded in this step.
   struct Yield {
-    std::span<const Change> changes;  // `owned`, or an input's
-    Changes owned;
-    uint64_t bytes = 0;  // what `owned` holds of the budget
+    std::span<const Change> changes;  // what `owned` holds, or an input's
+    YieldedChanges owned;
     uint32_t readers_left = 0;
     bool has_ended = false;
   };
+  /// What an operator gets of one of its sources at a time.
+  struct Feed {
+    void give(std::span<Change> wave, bool has_ended) {
+      source.changes = wave;
+      source.has_ended = has_ended;
+      movable = wave;
+    }
+
+    OperatorSource source;
+    std::span<Change> movable{};  // the same changes, if their values may be moved away
+  };
+  /// By sources_of().
+  using Feeds = boost::container::small_vector<Feed, 2>;
 
   SqlStatus pass_input(uint32_t place, uint32_t input) {
     const int64_t weight_min = traits_[place].only_appends ? 0 : -INT64_MAX;
@@ -68,43 +99,84 @@ class PlanStep {
     const std::vector<uint32_t> sources = sources_of(plan_.operators[place]);
     Yield& yield = yields_[place];
     yield.has_ended = std::ranges::all_of(sources, [&](uint32_t source) { return yields_[source].has_ended; });
-    size_t changes = 0;
-    for (const uint32_t source : sources) changes += yields_[source].changes.size();
-    TRY_STATUS(budget_.work(changes));
-
-    if (changes > 0 || is_first_) {
-      OperatorState state(state_, budget_, {.place = place, .is_empty = is_first_, .has_ended = yield.has_ended});
-      OperatorOutput output(budget_, errors_);
-      const OperatorStep step{.budget = budget_, .state = state, .output = output, .is_first = is_first_};
-      TRY_STATUS(compute(plan_.operators[place], step));
-      TRY_STATUS(state.flush());
-      yield.owned = output.take_rows();
-      yield.changes = yield.owned;
-      yield.bytes = output.bytes();
+    yield.owned.keeps_order = traits_[place].only_appends && appends_in_waves(plan_.operators[place]);
+    Feeds feeds;
+    for (const uint32_t source : sources) feeds.push_back({.source = source_at(source), .movable = movable_at(source)});
+    if (std::ranges::any_of(sources, [&](uint32_t source) { return yields_[source].owned.spilled != nullptr; })) {
+      TRY_STATUS(run_waves(place, sources, feeds));
+    } else {
+      yield.owned.spare_bytes = budget_.limits().spare_bytes;
+      TRY_STATUS(run_wave(place, feeds, is_first_));
     }
+    yield.changes = yield.owned.held;
     for (const uint32_t source : sources) finish_reading(yields_[source]);
     return {};
   }
 
-  SqlStatus compute(const Operator& computed, OperatorStep step) {
+  /// Gives the operator one source after the other, each in as many waves as it needs. To the operator each wave is a
+  /// step. Its readers get only the sum of what it yields, which is what one step would have yielded.
+  SqlStatus run_waves(uint32_t place, std::span<const uint32_t> sources, const Feeds& whole) {
+    const Operator& computed = plan_.operators[place];
+    const StepLimits& limits = budget_.limits();
+    const uint64_t wave_bytes = needs_large_waves(computed) ? limits.bytes_max / 2 : limits.waves.bytes_max;
+    // A join stores the side that comes first, and must know from the start of a side that has ended before.
+    const bool is_reversed = std::holds_alternative<op::Join>(computed.does) && yields_[sources[0]].owned.spilled;
+    Feeds feeds = whole;
+    for (Feed& feed : feeds) feed.give({}, false);
+    bool is_first = is_first_;
+    for (size_t turn = 0; turn < sources.size(); ++turn) {
+      const size_t side = is_reversed ? sources.size() - 1 - turn : turn;
+      const Yield& from = yields_[sources[side]];
+      if (from.owned.spilled == nullptr) {
+        feeds[side] = whole[side];
+        TRY_STATUS(run_wave(place, feeds, std::exchange(is_first, false)));
+      }
+      for (ChangeStore::Position position; from.owned.spilled != nullptr && !position.has_ended;) {
+        TRY(Changes wave, from.owned.spilled->read(position, wave_bytes));
+        feeds[side].give(wave, from.has_ended && position.has_ended);
+        TRY_STATUS(run_wave(place, feeds, std::exchange(is_first, false)));
+      }
+      feeds[side].give({}, from.has_ended);
+    }
+    if (!yields_[place].owned.keeps_order) consolidate(yields_[place].owned.held);
+    has_had_waves_ = true;
+    return {};
+  }
+
+  SqlStatus run_wave(uint32_t place, const Feeds& feeds, bool is_first) {
+    size_t changes = 0;
+    bool has_ended = true;
+    for (const Feed& feed : feeds) {
+      changes += feed.source.changes.size();
+      has_ended &= feed.source.has_ended;
+    }
+    TRY_STATUS(budget_.work(changes));
+    if (changes == 0 && !is_first) return {};
+    OperatorState state(state_, budget_, {.place = place, .is_empty = is_first, .has_ended = has_ended});
+    OperatorOutput output(budget_, yields_[place].owned, errors_);
+    const OperatorStep step{.budget = budget_, .state = state, .output = output, .is_first = is_first};
+    TRY_STATUS(compute(plan_.operators[place], feeds, step));
+    return state.flush();
+  }
+
+  static SqlStatus compute(const Operator& computed, const Feeds& feeds, OperatorStep step) {
     if (const auto* map = std::get_if<op::Map>(&computed.does))
-      return step_map(*map, source_at(map->from), movable_at(map->from), step);
+      return step_map(*map, feeds[0].source, feeds[0].movable, step);
     if (const auto* join = std::get_if<op::Join>(&computed.does))
-      return step_join(*join, source_at(join->left), source_at(join->right), step);
+      return step_join(*join, feeds[0].source, feeds[1].source, step);
     if (const auto* aggregate = std::get_if<op::Aggregate>(&computed.does))
-      return step_aggregate(*aggregate, source_at(aggregate->from), step);
-    if (const auto* top = std::get_if<op::Top>(&computed.does)) return step_top(*top, source_at(top->from), step);
-    if (const auto* all = std::get_if<op::Union>(&computed.does)) return unite(*all, step.output);
+      return step_aggregate(*aggregate, feeds[0].source, step);
+    if (const auto* top = std::get_if<op::Top>(&computed.does)) return step_top(*top, feeds[0].source, step);
+    if (std::holds_alternative<op::Union>(computed.does)) return unite(feeds, step.output);
     for (const Row& row : std::get<op::Values>(computed.does).rows) TRY_STATUS(step.output.add(row, 1));
     return {};
   }
 
-  SqlStatus unite(const op::Union& all, OperatorOutput& output) {
-    for (const uint32_t source : all.from) {
-      const std::span<Change> movable = movable_at(source);
-      if (movable.empty())
-        for (const Change& change : yields_[source].changes) TRY_STATUS(output.add(change.row, change.weight));
-      for (Change& change : movable) TRY_STATUS(output.add(std::move(change.row), change.weight));
+  static SqlStatus unite(const Feeds& feeds, OperatorOutput& output) {
+    for (const Feed& feed : feeds) {
+      if (feed.movable.empty())
+        for (const Change& change : feed.source.changes) TRY_STATUS(output.add(change.row, change.weight));
+      for (Change& change : feed.movable) TRY_STATUS(output.add(std::move(change.row), change.weight));
     }
     return {};
   }
@@ -119,16 +191,16 @@ class PlanStep {
   /// The operator's changes if they are its own and the caller is their last reader; otherwise empty.
   std::span<Change> movable_at(uint32_t place) {
     if (yields_[place].readers_left > 1) return {};
-    return yields_[place].owned;
+    return yields_[place].owned.held;
   }
 
   void finish_reading(Yield& yield) {
     ASSERT(yield.readers_left > 0);
     --yield.readers_left;
     if (yield.readers_left > 0) return;
-    budget_.release(yield.bytes);
+    budget_.release(yield.owned.bytes);
     yield.changes = {};
-    yield.owned = Changes();
+    yield.owned = {};
   }
 
   const Plan& plan_;
@@ -138,7 +210,8 @@ class PlanStep {
   StepBudget budget_;
   std::vector<Traits> traits_;
   std::vector<Yield> yields_;
-  Changes errors_;
+  YieldedChanges errors_;
+  bool has_had_waves_ = false;
 };
 
 }  // namespace

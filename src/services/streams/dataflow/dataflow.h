@@ -1,8 +1,8 @@
 // Runs a plan incrementally: changes of its inputs in, changes of its result out. Pure; any one thread may use it.
 #pragma once
 
-#include "engine/storage/ordered_map.h"
 #include "services/streams/dataflow/plan.h"
+#include "services/streams/spill/spilling_map.h"
 
 namespace asterism::streams {
 
@@ -27,9 +27,13 @@ struct StepInput {
   bool has_ended = false;
 };
 
+class ChangeStore;
+
 /// Not consolidated: a row may come several times, and its retraction before its addition.
 struct StepOutput {
   Changes rows, errors;
+  /// Where one is set, it has them all instead. Only with StepLimits::waves.
+  std::shared_ptr<ChangeStore> spilled_rows{}, spilled_errors{};
 };
 
 struct StepLimits {
@@ -37,6 +41,10 @@ struct StepLimits {
   uint64_t bytes_max = 256 << 20;
   /// Of the rows that they read or try to join, so that a step also ends where little comes of them.
   uint64_t work_max = 50'000'000;
+  /// What an operator yields beyond this goes to a file, and its readers take it in waves of this size.
+  Spill waves{};
+  /// An operator none of whose sources has spilled may hold so much more.
+  uint64_t spare_bytes = 0;
 };
 
 /// Takes one step. `inputs` go by Plan::inputs, and no row's weight may ever sum to less than 0. `state` is the plan's

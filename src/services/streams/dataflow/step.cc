@@ -157,7 +157,9 @@ const OrderedMap& OperatorState::map_with(BytesView prefix) const {
 
 SqlStatus OperatorState::put(Bytes key, std::optional<Bytes> value) {
   if (options_.has_ended) return {};
-  TRY_STATUS(budget_.hold(sizeof(OrderedMap::Change) + key.size() + (value ? value->size() : 0)));
+  const size_t bytes = sizeof(OrderedMap::Change) + key.size() + (value ? value->size() : 0);
+  TRY_STATUS(budget_.hold(bytes));
+  write_bytes_ += bytes;
   writes_.push_back({.key = std::move(key), .value = std::move(value)});
   return {};
 }
@@ -178,25 +180,41 @@ SqlStatus OperatorState::put_count(Bytes key, int64_t count) {
 SqlStatus OperatorState::flush() {
   if (!writes_.empty()) TRY_STATUS(map_.apply(writes_));
   writes_.clear();
+  // A query that spills has a state that does so too.
+  if (budget_.limits().waves.folder != nullptr) budget_.release(std::exchange(write_bytes_, 0));
+  return {};
+}
+
+SqlStatus YieldedChanges::add(Change change, StepBudget& budget) {
+  if (spilled != nullptr) return spilled->add(change);
+  const size_t change_bytes = memory_of(change.row) + sizeof change.weight;
+  TRY_STATUS(budget.hold(change_bytes));
+  bytes += change_bytes;
+  held.push_back(std::move(change));
+  const Spill& waves = budget.limits().waves;
+  if (bytes <= waves.bytes_max || bytes - waves.bytes_max <= spare_bytes) return {};
+
+  if (keeps_order) {
+    TRY(std::unique_ptr<Run> run, Run::create(*waves.folder));
+    spilled = std::make_shared<ChangesInFile>(std::move(run));
+  } else {
+    spilled = std::make_shared<SortedChanges>(waves, std::vector<SortKey>());
+  }
+  for (const Change& each : std::exchange(held, {})) TRY_STATUS(spilled->add(each));
+  budget.release(std::exchange(bytes, 0));
   return {};
 }
 
 SqlStatus OperatorOutput::add(Row row, int64_t weight) {
   if (weight == 0) return {};
-  const size_t bytes = memory_of(row) + sizeof weight;
-  TRY_STATUS(budget_.hold(bytes));
-  bytes_ += bytes;
-  rows_.push_back({.row = std::move(row), .weight = weight});
-  return {};
+  return rows_.add({.row = std::move(row), .weight = weight}, budget_);
 }
 
 SqlStatus OperatorOutput::add_error(const SqlError& error, const Row& row, std::span<const Type> types,
                                     int64_t weight) {
   if (weight == 0) return {};
   Row described{error.state, std::string(cut_utf8(error.message, error_text_bytes_max)), failing_row_text(row, types)};
-  TRY_STATUS(budget_.hold(memory_of(described) + sizeof weight));
-  errors_.push_back({.row = std::move(described), .weight = weight});
-  return {};
+  return errors_.add({.row = std::move(described), .weight = weight}, budget_);
 }
 
 SqlResult<bool> all_hold(std::span<const Expression> conditions, const Row& row) {

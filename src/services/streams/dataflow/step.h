@@ -1,7 +1,7 @@
 // What an operator works with during one step: its part of the state, its output, and the step's limits.
 #pragma once
 
-#include "services/streams/dataflow/dataflow.h"
+#include "services/streams/dataflow/change_store.h"
 
 namespace asterism::streams {
 
@@ -30,6 +30,7 @@ class StepBudget {
   SqlStatus work(uint64_t rows);
   SqlStatus hold(uint64_t bytes);
   void release(uint64_t bytes) { bytes_ -= bytes; }
+  const StepLimits& limits() const { return limits_; }
 
  private:
   StepLimits limits_;
@@ -79,26 +80,35 @@ class OperatorState {
   std::vector<Kept> kept_;
   Bytes prefix_;
   std::vector<OrderedMap::Change> writes_;
+  uint64_t write_bytes_ = 0;
+};
+
+/// The rows that an operator yields, or the errors of all. They go to a file once they pass StepLimits::waves.
+struct YieldedChanges {
+  SqlStatus add(Change change, StepBudget& budget);
+
+  /// They are all additions, and a file keeps their order. Otherwise it consolidates them.
+  bool keeps_order = false;
+  uint64_t spare_bytes = 0;  // see StepLimits
+  Changes held{};
+  uint64_t bytes = 0;                      // what `held` holds of the budget
+  std::shared_ptr<ChangeStore> spilled{};  // if set, it has them all
 };
 
 /// Collects what one operator yields. Changes of weight 0 are dropped.
 class OperatorOutput {
  public:
-  OperatorOutput(StepBudget& budget, Changes& errors) : budget_(budget), errors_(errors) {}
+  OperatorOutput(StepBudget& budget, YieldedChanges& rows, YieldedChanges& errors)
+      : budget_(budget), rows_(rows), errors_(errors) {}
 
   SqlStatus add(Row row, int64_t weight);
   /// Yields an error in the place of `row`, which has those types.
   SqlStatus add_error(const SqlError& error, const Row& row, std::span<const Type> types, int64_t weight);
 
-  Changes take_rows() { return std::move(rows_); }
-  /// What the rows hold of the budget.
-  uint64_t bytes() const { return bytes_; }
-
  private:
   StepBudget& budget_;
-  Changes& errors_;
-  Changes rows_;
-  uint64_t bytes_ = 0;
+  YieldedChanges& rows_;
+  YieldedChanges& errors_;
 };
 
 struct OperatorStep {

@@ -14,6 +14,8 @@ inline constexpr size_t wave_rows_max = 2048;
 inline constexpr StepLimits wave_limits{.bytes_max = 384 << 20, .work_max = 20'000'000};
 /// A larger step is committed in parts of this size, since replicas apply each on their core.
 inline constexpr size_t step_part_bytes = 2 << 20;
+/// A larger write is encoded and decoded on another thread.
+inline constexpr size_t write_on_core_bytes_max = 1 << 20;
 /// Of a page of rows, of a feed, and of an outbox.
 inline constexpr size_t page_bytes = 256 << 10;
 

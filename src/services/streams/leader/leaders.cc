@@ -1,8 +1,10 @@
 #include "services/streams/leader/leaders.h"
 
+#include "engine/runtime/compute.h"
 #include "engine/runtime/timeout.h"
 #include "services/streams/defects.h"
 #include "services/streams/flow/layout.h"
+#include "services/streams/flow/limits.h"
 
 namespace asterism::streams {
 
@@ -13,6 +15,14 @@ proto::Reply refusal_for(const SqlError& error) {
   reply.mutable_refusal()->set_state(error.state);
   reply.mutable_refusal()->set_message(error.message);
   return reply;
+}
+
+Task<Result<proto::Request>> decode_off_core(Compute& compute, Bytes payload) {
+  return run_computation(compute, 1ms, [owned = std::move(payload)]() mutable -> Result<proto::Request> {
+    proto::Request request;
+    TRY_STATUS(group_set::parse(std::exchange(owned, {}), request));
+    return request;
+  });
 }
 
 Instant start_limit_of(const proto::Request& request, Instant now) {
@@ -62,7 +72,11 @@ void FlowLeaders::report(MetricsPage& page) const {
 
 Task<Result<Bytes>> FlowLeaders::serve(RpcRequest call) {
   proto::Request request;
-  CO_TRY_STATUS(group_set::parse(std::exchange(call.payload, {}), request));
+  if (call.payload.size() > write_on_core_bytes_max) {
+    CO_TRY(request, co_await decode_off_core(flows_.context.compute, std::move(call.payload)));
+  } else {
+    CO_TRY_STATUS(group_set::parse(std::exchange(call.payload, {}), request));
+  }
   if (request.flow() >= flow_count) co_return fail(ErrorCode::invalid_argument, "there is no flow {}", request.flow());
   if (!is_running_) co_return fail(ErrorCode::unavailable, "the flow's leader does not serve streams");
   CO_TRY(const proto::Reply reply, co_await answer(request, call.deadline));

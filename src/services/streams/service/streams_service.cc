@@ -14,7 +14,9 @@ namespace {
 
 class StreamsService final : public Service {
  public:
-  explicit StreamsService(ServiceContext context) : context_(std::move(context)) {}
+  explicit StreamsService(ServiceContext context) : context_(std::move(context)) {
+    server_.sessions().disk_bytes_of_others = [this] { return disk_bytes_of_others(); };
+  }
 
   Status listen(std::string_view, const Address& address) override { return server_.listen(address); }
   void start() override { leaders_.start(); }
@@ -60,6 +62,13 @@ class StreamsService final : public Service {
   std::map<std::string, std::string> scope_names() const override { return {{"flows/", "SQL's tables and views"}}; }
 
  private:
+  /// With less, the node would refuse writes: see DiskRoom. The margin is for what is written meanwhile.
+  uint64_t disk_bytes_of_others() const {
+    constexpr uint64_t compaction_bytes_max = 1 << 30, margin_bytes = 32 << 20;
+    const uint64_t state_bytes = context_.member.state().map().file_bytes();
+    return context_.member.log_files.reserve().bytes() + std::min(state_bytes, compaction_bytes_max) + margin_bytes;
+  }
+
   const ServiceContext context_;
   Flows flows_{context_};
   FlowLeaders leaders_{flows_};
@@ -81,6 +90,7 @@ ServiceDescriptor describe_streams() {
           .resources = {relation_resources},
           .things = "views",
           .data_folder = "streams",
+          .memory_share = 32,
           .defects = defect::all,
           .make = make_service<StreamsService>,
           .make_workload = make_streams_workload};

@@ -4,9 +4,11 @@
 #include "engine/ports/compute.h"
 #include "engine/ports/random.h"
 #include "engine/runtime/channel.h"
+#include "engine/storage/scratch_folder.h"
 #include "front/clients/memory_share.h"
 #include "services/streams/database/database.h"
 #include "services/streams/session/limits.h"
+#include "services/streams/session/transaction_gate.h"
 
 namespace asterism::streams::session {
 
@@ -16,11 +18,19 @@ struct Context {
   Executor& executor;
   Compute& compute;
   Random& random;
+  /// What a query holds before it spills.
+  uint64_t query_bytes = 0;
+  std::shared_ptr<ScratchFolder> scratch;
+  /// What a query's files must leave free of the disk now.
+  std::function<uint64_t()> disk_bytes_of_others = [] { return uint64_t{0}; };
   MemoryShare memory{held_bytes_max};
+  TransactionGate large_transactions{executor};
   /// Shared, because a computation keeps its query's turn, and may outlive the context.
   std::shared_ptr<Semaphore> large_queries = std::make_shared<Semaphore>(large_queries_max);
   std::shared_ptr<Semaphore> scans = std::make_shared<Semaphore>(scans_max);
   std::shared_ptr<Semaphore> threads = std::make_shared<Semaphore>(statement_threads_max);
+  /// For what may outlive the context, and must then start no computation.
+  std::shared_ptr<Compute*> compute_while_open = std::make_shared<Compute*>(&compute);
 };
 
 inline std::unexpected<SqlError> node_lacks_memory() {

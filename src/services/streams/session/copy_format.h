@@ -22,6 +22,7 @@ class CopyDecoder {
   /// program_limit_exceeded, and those of the columns' types. Their hints name the line.
   SqlResult<std::optional<Row>> next();
   size_t buffered_bytes() const { return bytes_.size(); }
+  size_t unread_bytes() const { return rest().size(); }
 
  private:
   using Fields = std::vector<std::optional<std::string>>;

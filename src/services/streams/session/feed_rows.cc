@@ -45,8 +45,8 @@ struct FeedWork {
     for (const Expression& output : follow->outputs) {
       TRY(outputs.emplace_back(), evaluate(output, row));
       if (const auto* text = std::get_if<std::string>(&outputs.back())) bytes += text->size();
-      if (bytes > scan_bytes_max)
-        return sql_error(sqlstate::out_of_memory, "a row of the feed has more than {} bytes", scan_bytes_max);
+      if (bytes > feed_row_bytes_max)
+        return sql_error(sqlstate::out_of_memory, "a row of the feed has more than {} bytes", feed_row_bytes_max);
     }
     return outputs;
   }

@@ -9,11 +9,17 @@ namespace asterism::streams::session {
 inline constexpr uint64_t held_bytes_max = 1 << 30;
 /// A holder of less is not refused, so that small statements run while large ones use up held_bytes_max.
 inline constexpr uint64_t unchecked_bytes_max = 256 << 10;
+/// A transaction that holds more waits for its turn, once the sessions hold more than Context::query_bytes.
+inline constexpr uint64_t small_transaction_bytes_max = 1 << 20;
 
-/// A query that joins, groups or sorts, and how many of them a node runs at once.
-inline constexpr uint64_t large_query_bytes_max = 256 << 20, large_queries_max = 4;
-/// A query that only filters and maps rows, and how many of them a node runs at once.
-inline constexpr uint64_t scan_bytes_max = 64 << 20, scans_max = 32;
+/// How many queries that join, group or sort a node runs at once. Each has that part of the service's memory.
+inline constexpr uint64_t large_queries_max = 4;
+/// The same for queries that only filter and map rows. Each holds a page of them.
+inline constexpr uint64_t scans_max = 32;
+/// Of what a feed makes of one row.
+inline constexpr uint64_t feed_row_bytes_max = 64 << 20;
+/// Of the temporary files of all queries of a node.
+inline constexpr uint64_t scratch_bytes_max = uint64_t{64} << 30;
 /// The computations of a node's statements that run at once. It is below the number of compute threads
 /// (engine/runtime/real/compute.cc), so that the steps which commit writes always find a thread.
 inline constexpr uint64_t statement_threads_max = 6;
@@ -27,7 +33,7 @@ inline constexpr uint64_t small_query_bytes_max = 512 << 10, small_query_work_ma
 inline constexpr uint64_t core_work_max = 2'000'000;
 /// Other work runs after a computation on the core that took more, so that pipelined statements do not add up.
 inline constexpr uint64_t work_per_turn = core_work_max / 8;
-/// A plan or a syntax tree of more is freed on another thread.
+/// A plan, a syntax tree or a transaction of more is freed on another thread.
 inline constexpr uint64_t freed_on_core_bytes_max = 1 << 20;
 
 /// Rows go to a client in batches of this size, by memory_of().
@@ -47,5 +53,7 @@ inline constexpr size_t statement_lookups_max = 8, transaction_lookups_max = 64;
 inline constexpr size_t statements_max = 10'000, portals_max = 1000, savepoints_max = 10'000;
 inline constexpr size_t setting_bytes_max = 256, settings_max = 128;
 inline constexpr size_t copy_line_bytes_max = 16 << 20;
+/// While more of the data of a COPY waits, it is decoded on another thread.
+inline constexpr size_t copied_on_core_bytes_max = 256 << 10;
 
 }  // namespace asterism::streams::session

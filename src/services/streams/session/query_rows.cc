@@ -26,16 +26,20 @@ struct InputPage {
 struct QueryWork {
   std::shared_ptr<const Query> query;
   uint64_t bytes_max = small_query_bytes_max, work_max = small_query_work_max;
+  std::shared_ptr<ScratchFolder> scratch{};
   std::shared_ptr<Semaphore> turns{};
   Semaphore::Permit turn{};
   std::optional<Answer> answer{};
   bool is_finished = false;
+  Rows taken{};
+  bool has_taken_all = false;  // that the answer has for now
 
   SqlStatus feed(std::span<const InputPage> pages, bool are_last) {
     if (!answer) {
       answer.emplace(query->plan, Answer::Options{.order = query->order,
                                                   .visible_columns = query->columns.size(),
                                                   .bytes_max = bytes_max,
+                                                  .scratch = scratch.get(),
                                                   .inputs_only_append = true,
                                                   .work_max = work_max});
     }
@@ -44,11 +48,34 @@ struct QueryWork {
     return is_finished ? answer->finish() : SqlStatus();
   }
 
+  SqlStatus take_batch() {
+    for (size_t bytes = 0; bytes < batch_bytes;) {
+      // One at a time, because the Answer holds many copies of a large row as one.
+      Rows one = answer->take(1);
+      has_taken_all = one.empty();
+      if (has_taken_all) break;
+      bytes += memory_of(one[0]);
+      taken.push_back(std::move(one[0]));
+    }
+    return answer->status();
+  }
+
   void drop_rows() {
     answer.reset();
     query.reset();
   }
 };
+
+/// Whoever drops the work last, its rows are freed and its files removed on another thread.
+std::shared_ptr<QueryWork> share_large_work(Context& context, QueryWork work) {
+  const auto destroy = [port = std::weak_ptr(context.compute_while_open)](QueryWork* last) {
+    std::unique_ptr<QueryWork> owned(last);
+    const std::shared_ptr<Compute*> threads = port.lock();
+    if (threads == nullptr || !owned->answer) return;
+    (*threads)->run(0s, [dropped = std::move(owned)] { dropped->drop_rows(); }, [](const Status&) {});
+  };
+  return {new QueryWork(std::move(work)), destroy};
+}
 
 bool keeps_no_state(const Query& query) {
   return query.order.empty() && std::ranges::all_of(query.plan.operators, [](const Operator& each) {
@@ -69,12 +96,6 @@ class QueryRows final : public RowSource {
   QueryRows(Context& context, std::shared_ptr<const Query> query, std::vector<OpenInput> inputs)
       : context_(context), query_(std::move(query)), inputs_(std::move(inputs)), ready_(context) {}
 
-  /// Freeing the millions of rows of an unfinished query would hold the core. A running computation frees them itself.
-  ~QueryRows() override {
-    if (work_.use_count() != 1 || !work_->turn || !work_->answer) return;
-    context_.compute.run(0s, [work = std::move(work_)] { work->drop_rows(); }, [](const Status&) {});
-  }
-
   /// Runs a small query to its end on the core. Any other one waits for its turn, and takes its first pages.
   Task<SqlStatus> start(bool is_large) {
     std::vector<InputPage> pages;
@@ -87,7 +108,7 @@ class QueryRows final : public RowSource {
     if (!is_large && bytes <= small_input_bytes_max) {
       work_ = std::make_shared<QueryWork>(QueryWork{.query = query_});
       const std::optional<SqlStatus> fed = co_await try_on_core([&] { return work_->feed(pages, true); });
-      if (fed && fed->has_value()) co_return take_rows();
+      if (fed && fed->has_value()) co_return take_on_core();
       if (fed && !is_about_size(fed->error())) co_return *fed;
     }
     CO_TRY_STATUS(co_await wait_for_turn());
@@ -95,8 +116,11 @@ class QueryRows final : public RowSource {
   }
 
   Task<SqlResult<Rows>> next(uint64_t rows_max) override {
-    if (ready_.empty()) CO_TRY_STATUS(take_rows());
     while (ready_.empty() && work_ != nullptr) {
+      if (!work_->has_taken_all) {
+        CO_TRY_STATUS(co_await take_rows());
+        continue;
+      }
       std::vector<InputPage> pages;
       CO_TRY(pages.emplace_back(), co_await read_page());
       CO_TRY_STATUS(co_await feed(std::move(pages)));
@@ -123,44 +147,58 @@ class QueryRows final : public RowSource {
     const std::vector<Input>& read = query_->plan.inputs;
     const bool reads_catalog = !read.empty() && std::ranges::all_of(read, is_system, &Input::relation);
     const bool is_scan = reads_catalog || keeps_no_state(*query_);
-    work_ = std::make_shared<QueryWork>(QueryWork{.query = query_,
-                                                  .bytes_max = is_scan ? scan_bytes_max : large_query_bytes_max,
-                                                  .work_max = StepLimits().work_max,
-                                                  .turns = is_scan ? context_.scans : context_.large_queries});
+    work_ = share_large_work(context_, {.query = query_,
+                                        .bytes_max = context_.query_bytes,
+                                        .work_max = StepLimits().work_max,
+                                        .scratch = context_.scratch,
+                                        .turns = is_scan ? context_.scans : context_.large_queries});
     Result<Semaphore::Permit> turn = co_await with_timeout(query_wait_max, take_turn(*work_->turns));
     if (!turn)
       co_return sql_error(sqlstate::configuration_limit_exceeded,
                           "too many large queries and cursors are open on this node; try again later");
     work_->turn = std::move(*turn);
+    context_.scratch->keep_free(context_.disk_bytes_of_others());
     co_return SqlStatus();
   }
 
   Task<SqlStatus> feed(std::vector<InputPage> pages) {
     auto job = [work = work_, owned = std::move(pages), are_last = has_read_all()]() mutable {
-      // The pages, and the rows of a query that has failed or was stopped, are freed here and not on the core.
-      const SqlStatus fed = work->feed(std::exchange(owned, {}), are_last);
-      if (!fed || !count_work(0)) work->drop_rows();
-      return fed;
+      // The pages are freed here and not on the core.
+      return work->feed(std::exchange(owned, {}), are_last);
     };
-    CO_TRY_STATUS(co_await compute(context_, std::move(job)));
+    CO_TRY_STATUS(co_await run_job(std::move(job)));
     if (work_->is_finished) {
       inputs_.clear();
       reading_ = 0;
     }
-    co_return take_rows();
+    co_return co_await take_rows();
+  }
+
+  /// A query that fails or is cancelled gives up its turn and its files at once, although its portal may stay.
+  Task<SqlStatus> run_job(std::move_only_function<SqlStatus()> job) {
+    std::shared_ptr<QueryWork> work = std::move(work_);
+    CO_TRY_STATUS(co_await compute(context_, std::move(job)));
+    work_ = std::move(work);
+    co_return SqlStatus();
   }
 
   /// Takes a batch ahead, so that a query with few rows ends its turn without waiting for its client.
-  SqlStatus take_rows() {
-    while (work_ != nullptr && ready_.bytes() < batch_bytes) {
-      // One at a time, because the Answer holds many copies of a large row as one.
-      Rows taken = work_->answer->take(1);
-      if (taken.empty()) {
-        if (work_->is_finished) work_.reset();
-        break;
-      }
-      TRY_STATUS(ready_.push(std::move(taken[0])));
-    }
+  Task<SqlStatus> take_rows() {
+    if (!work_->answer->reads_files()) co_return take_on_core();
+    auto job = [work = work_] { return work->take_batch(); };
+    CO_TRY_STATUS(co_await run_job(std::move(job)));
+    co_return queue_taken();
+  }
+
+  SqlStatus take_on_core() {
+    TRY_STATUS(work_->take_batch());
+    return queue_taken();
+  }
+
+  SqlStatus queue_taken() {
+    for (Row& row : work_->taken) TRY_STATUS(ready_.push(std::move(row)));
+    work_->taken.clear();
+    if (work_->is_finished && work_->has_taken_all) work_.reset();
     return {};
   }
 

@@ -83,7 +83,12 @@ class Sessions : public testing::Test {
   struct Node final : sim::Process {
     explicit Node(sim::Machine& on)
         : compute(on.compute()),
-          context{.database = database, .executor = on.executor(), .compute = compute, .random = on.random()},
+          context{.database = database,
+                  .executor = on.executor(),
+                  .compute = compute,
+                  .random = on.random(),
+                  .query_bytes = 1 << 20,
+                  .scratch = std::make_shared<ScratchFolder>(on.disk(), "scratch", 64 << 20)},
           tasks(on.executor()) {}
     MemoryDatabase database;
     CountingCompute compute;
@@ -392,6 +397,58 @@ TEST_F(Sessions, LargeQueriesTakeTurns) {
   start("SELECT count(*) FROM t a, t b", 1);
   run("CLOSE c0");
   EXPECT_EQ(wait(1), "10000");
+}
+
+TEST_F(Sessions, QueriesLargerThanTheirMemorySpillAndLeaveNoFiles) {
+  const ScratchFolder& scratch = *node().context.scratch;
+  const auto has_no_files = [&] { return simulation.run_until([&] { return scratch.bytes() == 0; }, 1s); };
+  run("CREATE TABLE wide (k int, a text); INSERT INTO wide SELECT k, k || repeat('x', 1000) FROM generate_series(1, "
+      "3000) k");
+  const std::pair<const char*, const char*> cases[] = {
+      {"SELECT count(*) FROM (SELECT DISTINCT a FROM wide) d", "3000"},
+      {"SELECT sum(n) FROM (SELECT a, count(*) n FROM wide GROUP BY a) g", "3000"},
+      {"SELECT sum(l.k) FROM wide l JOIN wide r USING (a)", "4501500"},
+      {"SELECT sum(length(l.a || r.a)) > 0, count(*) FROM wide l, wide r WHERE r.k <= 3", "t,9000"},
+      {"BEGIN; DECLARE c CURSOR FOR SELECT k FROM wide ORDER BY a DESC; FETCH 3 c", "9; 99; 999"},
+  };
+  for (const auto& [text, answer] : cases) {
+    const uint64_t before = scratch.written_bytes();
+    EXPECT_EQ(run(text), answer) << text;
+    EXPECT_GT(scratch.written_bytes(), before) << text;
+    run("ROLLBACK");
+    EXPECT_TRUE(has_no_files()) << text;
+  }
+
+  start("SELECT k FROM wide ORDER BY a");
+  ASSERT_TRUE(simulation.run_until([&] { return scratch.bytes() > 0; }, 10s));
+  user(0).session.cancel();
+  EXPECT_EQ(wait(), "error 57014");
+  EXPECT_TRUE(has_no_files());
+
+  simulation.machine(0).disk().store().set_capacity(1 << 20);
+  EXPECT_EQ(run("SELECT k FROM wide ORDER BY a"), "error 53100");
+  EXPECT_TRUE(has_no_files());
+  EXPECT_EQ(node().context.large_queries->available(), large_queries_max);
+  simulation.machine(0).disk().store().set_capacity(0);
+  EXPECT_EQ(run("DELETE FROM wide"), "DELETE 3000");
+}
+
+TEST_F(Sessions, LargeTransactionsTakeTurnsUnlessOneIdles) {
+  run("CREATE TABLE wide (k int, a text)");
+  const std::string insert = "INSERT INTO wide SELECT k, repeat('x', 100000) FROM generate_series(1, 20) k";
+  run("BEGIN; " + insert);
+  start("BEGIN; " + insert, 1);
+  simulation.run_for(TransactionGate::idle_max / 2);
+  EXPECT_TRUE(user(1).is_running);
+  EXPECT_EQ(run("INSERT INTO t VALUES (3, 0)", 2), "INSERT 0 1");
+  run("COMMIT");
+  EXPECT_TRUE(simulation.run_until([&] { return !user(1).is_running; }, 100ms));
+
+  const Instant began = simulation.now();
+  EXPECT_EQ(run(insert), "INSERT 0 20");
+  EXPECT_NEAR((simulation.now() - began) / 1ms, TransactionGate::idle_max / 1ms, 500);
+  EXPECT_EQ(run(insert + "; COMMIT; SELECT count(*) FROM wide", 1), "80");
+  EXPECT_EQ(node().context.memory.used(), 0);
 }
 
 TEST_F(Sessions, CopyReadsWhatItWrites) {

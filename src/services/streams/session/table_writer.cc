@@ -25,16 +25,19 @@ SqlStatus TableWriter::add(const Row& row) {
   }
   TRY_STATUS(buffer_.change(table_, row, 1));
   if (table_->primary_key.empty()) return {};
-  Row& key = added_keys_.emplace_back();
+  Row key;
   for (const uint32_t column : table_->primary_key) key.push_back(row[column]);
-  return hold(held_, held_.bytes() + memory_of(key));
+  append_row(key, added_keys_);
+  ++added_count_;
+  return hold(held_, added_keys_.size());
 }
 
 Task<SqlStatus> TableWriter::check_keys(const Requester& requester, size_t& lookups_left) {
-  const bool are_few = added_keys_.size() <= statement_lookups_max;
+  const bool are_few = added_count_ <= statement_lookups_max;
   size_t count = 0;
-  for (const Row& key : added_keys_) {
+  for (ByteReader in(added_keys_); !in.at_end();) {
     if (++count % rows_per_turn == 0) co_await yield_now();
+    CO_TRY(const Row key, read_row(in));
     const WriteBuffer::KeyCounts counts = buffer_.count_key(table_->id, encoded_key(key));
     if (counts.added > 1) co_return duplicate(key);
     // Otherwise the row takes the place of the stored one.

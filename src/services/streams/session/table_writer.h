@@ -27,7 +27,8 @@ class TableWriter {
   Context& context_;
   WriteBuffer& buffer_;
   std::shared_ptr<const Relation> table_;
-  std::vector<Row> added_keys_;
+  Bytes added_keys_;  // by append_row()
+  size_t added_count_ = 0;
   MemoryShare::Hold held_;
 };
 

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <set>
 
+#include "services/streams/flow/row_list.h"
 #include "services/streams/session/write_buffer.h"
 
 namespace asterism::streams::session {
@@ -140,6 +141,8 @@ class MemoryDatabase final : public Database {
     return sql_error(sqlstate::undefined_table, "the relation does not exist");
   }
 
+  static Changes decoded(BytesView row_list) { return take_changes(row_list).value(); }
+
   static Bytes place_of(const Relation& table, const Row& row) {
     Bytes place = primary_key_of(table, row);
     append_row(row, place);
@@ -148,7 +151,7 @@ class MemoryDatabase final : public Database {
 
   void apply(const TableChanges& table, int64_t sign) {
     auto& stored = tables_[table.table->id];
-    for (const Change& change : table.changes) {
+    for (const Change& change : decoded(table.changes)) {
       const auto at = stored.try_emplace(place_of(*table.table, change.row), Change{change.row, 0}).first;
       at->second.weight += sign * change.weight;
       if (at->second.weight == 0) stored.erase(at);
@@ -157,7 +160,7 @@ class MemoryDatabase final : public Database {
 
   SqlStatus check_expected(const TableChanges& table) {
     const auto& stored = tables_[table.table->id];
-    for (const Change& copies : table.expected) {
+    for (const Change& copies : decoded(table.expected)) {
       const auto found = stored.find(place_of(*table.table, copies.row));
       if (found == stored.end() || found->second.weight < copies.weight)
         return sql_error(sqlstate::serialization_failure, "could not serialize access due to concurrent update");
@@ -168,13 +171,13 @@ class MemoryDatabase final : public Database {
   /// Of changes that are applied.
   SqlStatus validate(const TableChanges& table) {
     const auto& stored = tables_[table.table->id];
-    for (const Change& change : table.changes) {
+    for (const Change& change : decoded(table.changes)) {
       const auto found = stored.find(place_of(*table.table, change.row));
       if (found != stored.end() && found->second.weight < 0)
         return sql_error(sqlstate::serialization_failure, "could not serialize access due to concurrent update");
     }
     if (table.table->primary_key.empty()) return {};
-    for (const Change& change : table.changes) {
+    for (const Change& change : decoded(table.changes)) {
       const Changes same = rows_from(table.table->id, primary_key_of(*table.table, change.row));
       if (same.size() > 1 || (same.size() == 1 && same[0].weight > 1))
         return sql_error(sqlstate::unique_violation, "duplicate key");

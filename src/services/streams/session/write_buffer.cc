@@ -4,6 +4,7 @@
 #include <deque>
 
 #include "engine/base/assert.h"
+#include "services/streams/flow/row_list.h"
 
 namespace asterism::streams::session {
 
@@ -96,9 +97,9 @@ SqlStatus WriteBuffer::change(const std::shared_ptr<const Relation>& table, cons
                      row_bytes_max);
   if (!tables_.contains(table->id)) tables_.emplace(table->id, Table{.relation = table, .name = table->name});
   Table& changed = tables_.at(table->id);
-  // The memory includes the decoded row, which the commit needs.
+  // The memory includes the row's place in a row list, which the commit needs.
   Entry entry{.key_bytes = static_cast<uint32_t>(key_bytes),
-              .memory_bytes = static_cast<uint32_t>(entry_bytes + bytes.size() + memory_of(row))};
+              .memory_bytes = static_cast<uint32_t>(entry_bytes + 2 * bytes.size())};
   if (const auto found = changed.rows.find(bytes); found != changed.rows.end()) entry = found->second;
   if (recorded_) {
     recorded_->push_back({.table = table->id, .bytes = bytes, .before = entry});
@@ -123,12 +124,14 @@ void WriteBuffer::assign(Table& table, Bytes bytes, Entry entry) {
   const auto [found, is_new] = table.rows.try_emplace(std::move(bytes), entry);
   if (is_new) {
     row_bytes_ += row_bytes;
+    table.row_bytes += row_bytes;
     held_.set(held_.bytes() + entry.memory_bytes);
     return;
   }
   found->second = entry;
   if (!entry.is_void()) return;
   row_bytes_ -= row_bytes;
+  table.row_bytes -= row_bytes;
   held_.set(held_.bytes() - found->second.memory_bytes);
   table.rows.erase(found);
 }
@@ -138,7 +141,18 @@ bool WriteBuffer::has(RelationId table) const {
   return found != tables_.end() && !found->second.rows.empty();
 }
 
+bool WriteBuffer::needs_turn() {
+  pass_.keep_turn(TransactionGate::idle_max);
+  return held_.bytes() > small_transaction_bytes_max && !pass_.has_entered() &&
+         context_.memory.used() > context_.query_bytes;
+}
+
 void WriteBuffer::clear() {
+  if (held_.bytes() > freed_on_core_bytes_max) {
+    using Contents = std::pair<decltype(tables_), decltype(recorded_)>;
+    release_off_core(context_, std::make_shared<Contents>(std::move(tables_), std::move(recorded_)));
+  }
+  pass_.leave();
   tables_.clear();
   recorded_.reset();
   row_bytes_ = 0;
@@ -206,19 +220,29 @@ Task<SqlResult<std::unique_ptr<RowReader>>> WriteBuffer::overlay(const Input& in
   co_return std::move(reader);
 }
 
-Task<std::vector<TableChanges>> WriteBuffer::collect() const {
+Task<std::vector<TableChanges>> WriteBuffer::take_all() {
+  pass_.keep_turn(TransactionGate::turn_max);
   std::vector<TableChanges> all;
-  for (const auto& [id, table] : tables_) {
+  size_t bytes_in_turn = 0;
+  for (auto& [id, table] : tables_) {
     if (table.rows.empty()) continue;
-    TableChanges& collected = all.emplace_back(TableChanges{.table = table.relation});
-    size_t count = 0;
-    for (const auto& [bytes, entry] : table.rows) {
-      const BytesView row = BytesView(bytes).substr(entry.key_bytes);
-      if (entry.weight != 0) collected.changes.push_back({.row = decoded_row(row), .weight = entry.weight});
-      // Otherwise the removal itself fails if a copy is gone.
-      if (entry.stored_copies > std::max<int64_t>(0, -entry.weight))
-        collected.expected.push_back({.row = decoded_row(row), .weight = entry.stored_copies});
-      if (++count % rows_per_turn == 0) co_await yield_now();
+    TableChanges& taken = all.emplace_back(TableChanges{.table = table.relation});
+    // Growing would copy megabytes at once. Most weights take one byte.
+    taken.changes.reserve(table.row_bytes + table.rows.size());
+    for (const bool removes : {true, false}) {
+      for (auto at = table.rows.begin(); at != table.rows.end();) {
+        const Entry& entry = at->second;
+        const BytesView row = BytesView(at->first).substr(entry.key_bytes);
+        if (entry.weight != 0 && (entry.weight < 0) == removes) append_change(entry.weight, row, taken.changes);
+        // Otherwise the removal itself fails if a copy is gone.
+        if (removes && entry.stored_copies > std::max<int64_t>(0, -entry.weight))
+          append_change(entry.stored_copies, row, taken.expected);
+        bytes_in_turn += entry.memory_bytes;
+        at = removes ? std::next(at) : table.rows.erase(at);
+        if (bytes_in_turn < batch_bytes) continue;
+        bytes_in_turn = 0;
+        co_await yield_now();
+      }
     }
   }
   co_return all;

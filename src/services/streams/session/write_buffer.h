@@ -11,7 +11,13 @@ Bytes primary_key_of(const Relation& table, const Row& row);
 /// It must not change while one of its tasks runs.
 class WriteBuffer {
  public:
-  explicit WriteBuffer(Context& context) : context_(context), held_(&context.memory) {}
+  explicit WriteBuffer(Context& context)
+      : context_(context), held_(&context.memory), pass_(context.large_transactions) {}
+  ~WriteBuffer() { clear(); }
+
+  /// Call it between batches of changes. If it says so, wait_for_turn() comes before the next batch.
+  bool needs_turn();
+  Task<void> wait_for_turn(Instant deadline) { return pass_.enter(deadline); }
 
   /// The rows that a statement removes are those that were there when it began, and not those that it adds.
   void begin_statement() { ++statement_; }
@@ -37,7 +43,8 @@ class WriteBuffer {
 
   /// Yields the rows of `stored` as they are after the changes that are buffered now. `stored` must read all columns.
   Task<SqlResult<std::unique_ptr<RowReader>>> overlay(const Input& input, std::unique_ptr<RowReader> stored) const;
-  Task<std::vector<TableChanges>> collect() const;
+  /// For the commit. The buffer is left without rows, and clear() must follow, also if the task is destroyed.
+  Task<std::vector<TableChanges>> take_all();
 
  private:
   struct Entry {
@@ -57,6 +64,7 @@ class WriteBuffer {
     std::string name;  // differs from the relation's after a rename
     /// By primary_key_of() followed by append_row(), which is the order of Input::prefix.
     std::map<Bytes, Entry, std::less<>> rows{};
+    uint64_t row_bytes = 0;  // by append_row()
   };
   struct Recorded {
     RelationId table = 0;
@@ -72,6 +80,7 @@ class WriteBuffer {
   uint64_t statement_ = 0;
   std::optional<std::vector<Recorded>> recorded_;
   MemoryShare::Hold held_;
+  TransactionGate::Pass pass_;
 };
 
 }  // namespace asterism::streams::session

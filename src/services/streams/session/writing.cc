@@ -45,14 +45,38 @@ SqlStatus apply_change(const statement::Write& write, Row change, TableWriter& w
   return returned.push(part(returning_at, write.returning.size()));
 }
 
-/// Adds the rows that are whole, and yields their number.
-Task<SqlResult<uint64_t>> add_decoded(CopyDecoder& decoder, TableWriter& writer) {
-  for (uint64_t count = 0;; ++count) {
-    CO_TRY(const std::optional<Row> row, decoder.next());
-    if (!row) co_return count;
-    CO_TRY_STATUS(writer.add(*row));
-    if ((count + 1) % rows_per_turn == 0) co_await yield_now();
+/// All that the decoding of a COPY's data touches.
+struct CopyWork {
+  std::shared_ptr<const Binding> binding;  // has the decoder's statement
+  CopyDecoder decoder;
+  Rows rows{};
+  bool needs_data = false;
+
+  /// After an error, `rows` has those before it.
+  SqlStatus decode_batch() {
+    for (size_t bytes = 0; bytes < batch_bytes;) {
+      TRY(std::optional<Row> row, decoder.next());
+      needs_data = !row;
+      if (needs_data) break;
+      bytes += memory_of(*row);
+      rows.push_back(std::move(*row));
+    }
+    return {};
   }
+};
+
+/// Adds a batch of the rows that are whole, and yields their number.
+Task<SqlResult<uint64_t>> add_decoded(Context& context, std::shared_ptr<CopyWork> work, TableWriter& writer) {
+  auto job = [work] { return work->decode_batch(); };
+  SqlStatus decoded;
+  if (work->decoder.unread_bytes() > copied_on_core_bytes_max)
+    decoded = co_await compute(context, std::move(job));
+  else
+    decoded = job();
+  const Rows rows = std::exchange(work->rows, {});
+  for (const Row& row : rows) CO_TRY_STATUS(writer.add(row));
+  CO_TRY_STATUS(std::move(decoded));
+  co_return rows.size();
 }
 
 }  // namespace
@@ -101,13 +125,16 @@ Task<SqlStatus> Session::write_alone(Portal& portal, const statement::Write& wri
 Task<SqlStatus> Session::buffer_changes(Portal& portal, const statement::Write& write, size_t& lookups_left) {
   CO_TRY(const auto changes, co_await open_rows(portal, write.query));
   portal.tag = command_of(write);
-  TableWriter writer(context_, transaction().changes, write.table);
+  WriteBuffer& buffer = transaction().changes;
+  TableWriter writer(context_, buffer, write.table);
   auto returned = std::make_unique<RowQueue>(context_);
   uint64_t count = 0;
   while (true) {
     CO_TRY(Rows rows, co_await changes->next(rows_per_turn));
     if (rows.empty()) break;
     if (count > 0) co_await yield_now();
+    // The query's snapshot would not last.
+    if (buffer.needs_turn()) co_await buffer.wait_for_turn(context_.executor.now() + query_wait_max);
     count += rows.size();
     for (Row& change : rows) CO_TRY_STATUS(apply_change(write, std::move(change), writer, *returned));
   }
@@ -124,10 +151,13 @@ Task<SqlStatus> Session::copy_in(Portal& portal, const statement::CopyIn& copy) 
   portal.tag = "COPY";
   const bool is_binary = copy.format.kind == CopyFormat::Kind::binary;
   CO_TRY_STATUS(client_.begin_copy(Client::Copy::in, is_binary, copy.columns.size()));
-  TableWriter writer(context_, transaction().changes, copy.table);
-  CopyDecoder decoder(copy);
+  WriteBuffer& buffer = transaction().changes;
+  TableWriter writer(context_, buffer, copy.table);
+  const auto work = std::make_shared<CopyWork>(CopyWork{.binding = portal.binding, .decoder = CopyDecoder(copy)});
+  CopyDecoder& decoder = work->decoder;
   MemoryShare::Hold held(&context_.memory);
   uint64_t count = 0;
+  size_t bytes_in_turn = 0;
   for (bool has_ended = false; !has_ended;) {
     CO_TRY(const std::optional<Bytes> data, co_await client_.next_copy_data());
     has_ended = !data;
@@ -136,8 +166,16 @@ Task<SqlStatus> Session::copy_in(Portal& portal, const statement::CopyIn& copy) 
     else
       decoder.add(*data);
     CO_TRY_STATUS(hold(held, decoder.buffered_bytes()));
-    CO_TRY(const uint64_t added, co_await add_decoded(decoder, writer));
-    count += added;
+    do {
+      if (buffer.needs_turn()) co_await buffer.wait_for_turn(Instant::never());
+      const size_t unread_bytes = decoder.unread_bytes();
+      CO_TRY(const uint64_t added, co_await add_decoded(context_, work, writer));
+      count += added;
+      bytes_in_turn += unread_bytes - decoder.unread_bytes();
+      if (work->needs_data && bytes_in_turn < small_input_bytes_max) break;
+      bytes_in_turn = 0;
+      co_await yield_now();
+    } while (!work->needs_data);
   }
   portal.tag = fmt::format("COPY {}", count);
   co_return co_await writer.check_keys(requester_, transaction().lookups_left);
@@ -146,7 +184,7 @@ Task<SqlStatus> Session::copy_in(Portal& portal, const statement::CopyIn& copy) 
 /// Writes the transaction's changes. From then on only the database can end the statement, unless the write fails.
 Task<SqlStatus> Session::write_changes() {
   if (transaction().changes.empty()) co_return SqlStatus();
-  std::vector<TableChanges> tables = co_await transaction().changes.collect();
+  std::vector<TableChanges> tables = co_await transaction().changes.take_all();
   is_committing_ = true;
   const SqlStatus written = co_await context_.database.write(requester_, std::move(tables), deadline_);
   if (!written) {

@@ -15,6 +15,10 @@ constexpr int attempts_max = 40;
 /// changed by a step of several parts.
 constexpr int wide_rows = 24, wide_row_bytes = 3000;
 
+/// What its join yields, and the state of DISTINCT, are more than a query holds in memory.
+constexpr const char* spilling_query =
+    "SELECT count(DISTINCT a.id || ' ' || b.id || a.pad || b.pad || a.pad) FROM wide a, wide b";
+
 /// Each can be repeated.
 constexpr const char* definitions[] = {
     "CREATE TABLE IF NOT EXISTS transfers (id int, payer int, payee int, amount int)",
@@ -56,6 +60,7 @@ class Transfers final : public simulation::Workload {
     add_client(1, repeat(1, &Transfers::change_wide, 30ms));
     add_client(2, repeat(2, &Transfers::read_narrow, 50ms));
     add_client(2, repeat(2, &Transfers::create_and_drop, 1500ms));
+    add_client(1, repeat(1, &Transfers::spill, 6s));
     for (size_t client = 0; client < 2; ++client) add_client(client, repeat(client, &Transfers::choose_plan, 100ms));
   }
 
@@ -83,6 +88,7 @@ class Transfers final : public simulation::Workload {
     expect(co_await insist(link, "TABLE last"), std::to_string(ids.size()), "the view that was created last");
     expect(co_await insist(link, "TABLE total"), "0", "the total");
     expect(co_await insist(link, "SELECT sum(n) - (TABLE wide_sum) FROM wide"), "0", "a table less its view");
+    expect(co_await insist(link, spilling_query), std::to_string(wide_rows * wide_rows), "the number of pairs");
   }
 
  private:
@@ -176,6 +182,10 @@ class Transfers final : public simulation::Workload {
   Task<void> read_narrow(Link& link) {
     expect(co_await run(link, "SELECT count(*) - coalesce((TABLE narrow_sum), 0) FROM narrow"), "0",
            "a table less its view");
+  }
+
+  Task<void> spill(Link& link) {
+    expect(co_await run(link, spilling_query), std::to_string(wide_rows * wide_rows), "the number of pairs");
   }
 
   /// There is no plan 0. A statement that chooses a plan while none is active leaves the other row as it is.
