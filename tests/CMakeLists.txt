@@ -159,8 +159,10 @@ python_test(fault.wrong_disks 240 fault tests/fault/test_wrong_disks.py)
 python_test(fault.broken_changes 300 fault tests/fault/test_broken_changes.py -m "not long")
 python_test(fault.full_disk 180 fault tests/fault/test_full_disk.py -m "not long")
 python_test(fault.long_reads 240 fault tests/fault/test_long_reads.py)
-python_test(fault.large_requests 300 fault tests/fault/test_large_requests.py)
-python_test(fault.stalls 300 fault tests/fault/test_stalls.py)
+python_test(fault.large_requests 120 fault tests/fault/test_large_requests.py -m "not long")
+python_test(fault.stalls 300 fault -s tests/fault/test_stalls.py)
+# It fails on an election, which the load of other suites could cause.
+set_tests_properties(fault.stalls PROPERTIES RUN_SERIAL ON)
 python_test(fault.overload 90 fault tests/fault/test_overload.py)
 python_test(fault.rolling 120 fault tests/fault/test_rolling.py)
 python_test(fault.members 240 fault tests/fault/test_members.py)
@@ -229,6 +231,13 @@ add_test(NAME long.all_services CONFIGURATIONS long
          COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider tests/long/test_all_services.py
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 set_tests_properties(long.all_services PROPERTIES TIMEOUT 1800 LABELS long RESOURCE_LOCK cluster
+                     ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism")
+file(GLOB stalls_of_other_services fault/test_stalls_*.py)
+add_test(NAME long.stalls CONFIGURATIONS long
+         COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider ${stalls_of_other_services}
+                 tests/fault/test_large_requests.py
+         WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+set_tests_properties(long.stalls PROPERTIES TIMEOUT 1800 LABELS long RUN_SERIAL ON
                      ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism")
 add_test(NAME long.large_sort CONFIGURATIONS long
          COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider tests/long/test_large_sort.py

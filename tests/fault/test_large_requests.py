@@ -15,6 +15,7 @@ from large_requests import LARGEST_MIB, MAKERS, MIB
 MEMORY_MIB = 256
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("maker", MAKERS, ids=lambda maker: maker.__name__)
 def test_twenty_clients_stay_within_the_budget(tmp_path, maker):
     with Cluster(tmp_path / "data", memory=MEMORY_MIB) as cluster:

@@ -6,49 +6,17 @@ import concurrent.futures
 import contextlib
 import json
 import re
-import threading
 import time
 import urllib.request
 
-import pytest
 import redis
 
 import ethereum
 import keys
 import queues
-import zookeeper
-from cluster import HOLD_MS_MAX, Cluster, command, wait_until
+from cluster import command, wait_until
 
 FILLED_AT_ONCE = 50_000
-
-
-@pytest.fixture
-def watched(tmp_path):
-    """Three nodes, each with a ZooKeeper client that reads all the time."""
-    with Cluster(tmp_path / "data") as cluster:
-        states, waits, stopping = [], [0.0], threading.Event()
-
-        def read(client):
-            while not stopping.wait(0.02):
-                began = time.monotonic()
-                client.exists("/")
-                waits.append(time.monotonic() - began)
-
-        with contextlib.ExitStack() as stack, concurrent.futures.ThreadPoolExecutor(3) as threads:
-            clients = [stack.enter_context(zookeeper.kazoo(cluster, node)) for node in range(3)]
-            for client in clients:
-                client.add_listener(states.append)
-            readers = [threads.submit(read, client) for client in clients]
-            try:
-                yield cluster
-            finally:
-                stopping.set()
-            for reader in readers:
-                reader.result()
-            assert not states
-        print(f"the neighbour waited {max(waits) * 1000:.0f} ms at most; holds: {cluster.holds()}")
-        assert not [hold for hold in cluster.holds() if hold[0] > HOLD_MS_MAX]
-        assert not [line for node in range(3) for line in cluster.log(node).splitlines() if re.search("node . is down", line)]
 
 
 def run(client, *words):

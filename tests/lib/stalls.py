@@ -1,0 +1,73 @@
+"""A cluster whose event loops are watched while it serves costly requests."""
+
+import collections
+import concurrent.futures
+import contextlib
+import re
+import threading
+import time
+import urllib.request
+
+import zookeeper
+from cluster import HOLD_MS_MAX, Cluster
+
+CROWD = 20
+
+
+def elections(cluster):
+    """How often a node has missed the leader of a group."""
+    count = 0
+    for node in cluster.nodes:
+        with urllib.request.urlopen(f"http://{node['address']}:{node['http']}/metrics", timeout=60) as page:
+            count += int(re.search(r"^asterism_raft_elections_total (\d+)", page.read().decode(), re.M)[1])
+    return count
+
+
+@contextlib.contextmanager
+def watched_cluster(data):
+    """Three nodes, each with a ZooKeeper client that reads all the time. It fails on a long hold, an election, a node
+    that is taken for down, and a client that loses its connection."""
+    with Cluster(data) as cluster:
+        states, waits, stopping = [], [0.0], threading.Event()
+        nodes = range(len(cluster.nodes))
+
+        def read(client):
+            while not stopping.wait(0.02):
+                began = time.monotonic()
+                client.exists("/")
+                waits.append(time.monotonic() - began)
+
+        with contextlib.ExitStack() as stack, concurrent.futures.ThreadPoolExecutor(len(nodes)) as threads:
+            clients = [stack.enter_context(zookeeper.kazoo(cluster, node)) for node in nodes]
+            for client in clients:
+                client.add_listener(states.append)
+            elections_before = elections(cluster)
+            readers = [threads.submit(read, client) for client in clients]
+            try:
+                yield cluster
+            finally:
+                stopping.set()
+            for reader in readers:
+                reader.result()
+            assert not states
+        print(f"the neighbour waited {max(waits) * 1000:.0f} ms at most; longest holds: {sorted(cluster.holds())[-3:]}")
+        assert not [hold for hold in cluster.holds() if hold[0] > HOLD_MS_MAX]
+        assert elections(cluster) == elections_before
+        assert not [line for node in nodes for line in cluster.log(node).splitlines() if re.search("node . is down", line)]
+
+
+def measure(cluster, name, request, clients=1):
+    """Calls `request` from so many threads at once, prints the longest hold meanwhile, and returns the results."""
+    before, began = collections.Counter(cluster.holds()), time.monotonic()
+    with concurrent.futures.ThreadPoolExecutor(clients) as threads:
+        results = list(threads.map(lambda _: request(), range(clients)))
+    elections(cluster)  # a node that has answered has logged its earlier turns
+    held = max(collections.Counter(cluster.holds()) - before, default=None)
+    longest = "%d ms by %s" % held if held else "under 50 ms"
+    print(f"\n{name}, from {clients}: {longest} (in {time.monotonic() - began:.1f} s)", end=" ")
+    return results
+
+
+def alone_and_in_a_crowd(cluster, name, request):
+    """The results of one client, and then of twenty."""
+    return measure(cluster, name, request) + measure(cluster, name, request, CROWD)
