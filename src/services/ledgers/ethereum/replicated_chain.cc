@@ -300,6 +300,10 @@ Task<Result<std::optional<command::Fork>>> ReplicatedChain::fork_for(RpcCall& re
 Task<Result<Bytes>> ReplicatedChain::answer_as_leader(Bytes bytes) {
   CO_TRY(Question question, decode_record<Question>(bytes));
   const std::shared_ptr<Replica> replica = group_.machine<Replica>();
+  // Questions of other nodes arrive together, and a quick one may have a long answer.
+  co_await yield_now();
+  co_await context_.member.local_groups.between_entries(group_.id());
+  if (group_.machine<Replica>() != replica) co_return fail(ErrorCode::not_leader, "its replica has ended");
   if (question.method == untouched_method) co_return Bytes(replica_is_untouched() ? "yes" : "no");
   if (source_ && replica->chain().untouched()) co_return encode_attempt(Unknown{});
   const ChainReader& reader = replica->chain().reader();
