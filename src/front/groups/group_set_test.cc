@@ -217,7 +217,7 @@ TEST(GroupSet, GroupsShareTheMemoryForTheirEntries) {
     // Each group stays below snapshot_after_bytes.
     for (uint32_t i = 0; i < 12; ++i) EXPECT_TRUE(cluster.tell(0, i % 3, "cancel " + Bytes(3000, 'x')));
     cluster.simulation.run_for(1s);
-    return cluster.node(0).host.bytes_behind(cluster.node(0).info(0).id, LogIndex{0}) != UINT64_MAX;
+    return cluster.node(0).host.bytes_behind(cluster.node(0).info(0).id, {}) != UINT64_MAX;
   };
   EXPECT_TRUE(has_kept_all_entries(100'000));
   EXPECT_FALSE(has_kept_all_entries(20'000));

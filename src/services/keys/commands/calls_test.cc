@@ -94,11 +94,12 @@ TEST_F(RedisCalls, ExpiredDeletedAndFlushedKeysLeaveNoRecords) {
 TEST_F(RedisCalls, ExpiryWithAndWithoutSweepsLeavesTheSameKeys) {
   for (const bool sweeps : {false, true}) {
     run_("eval \"for i = 1, 9000 do redis.call('set', i, i, 'px', i % 9 == 0 and 1e12 or i % 50 + 1) end\" 0");
+    run_("script flush");
     run_.now_ms += 1000;
     run_.tidy(sweeps);
     EXPECT_EQ(run_("dbsize"), "1000");
     EXPECT_EQ(run_("mget 8 9 9000"), "[nil 9 9000]");
-    EXPECT_EQ(run_.records(), 2000 + 1);  // each key has an entry of its expiry; the script
+    EXPECT_EQ(run_.records(), 2000);  // each key has an entry of its expiry
   }
 }
 
