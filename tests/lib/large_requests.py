@@ -1,15 +1,17 @@
 """A request near the largest size of each protocol. A maker prepares the cluster, and returns a function that sends
 one request as the client with a number, and checks it."""
 
+import contextlib
 import subprocess
 
+import cassandra
 import requests
 
 import cql
 import keys
 import queues
 import streams
-from cluster import command
+from cluster import command, wait_until
 from kafka_clients import bootstrap
 
 MIB = 1 << 20
@@ -62,7 +64,14 @@ def cql_blob(cluster, folder):
         with cql.connect(cluster, only=number % len(cluster.nodes), timeout=120, compression=False,
                          schema_metadata_enabled=False) as driver:
             session = driver.connect()
-            session.execute(session.prepare("INSERT INTO large.blobs (id, value) VALUES (?, ?)"), (number, value))
+            insert = session.prepare("INSERT INTO large.blobs (id, value) VALUES (?, ?)")
+
+            def write():
+                # Three nodes that copy three such values on two cores can need more than a write's 5 s.
+                with contextlib.suppress(cassandra.WriteTimeout, cassandra.WriteFailure, cassandra.Unavailable):
+                    session.execute(insert, (number, value))
+                    return True
+            wait_until(write, 180, "the write", every=1)
             assert session.execute(f"SELECT id FROM large.blobs WHERE id = {number}").one().id == number
     return send
 
