@@ -6,10 +6,13 @@
 
 #if __has_feature(address_sanitizer)
 #include <sanitizer/asan_interface.h>
+#define START_SWITCH __sanitizer_start_switch_fiber
+#define FINISH_SWITCH __sanitizer_finish_switch_fiber
+#define UNPOISON __asan_unpoison_memory_region
 #else
-#define __sanitizer_start_switch_fiber(saved, stack, bytes) ((void)(saved), (void)(stack), (void)(bytes))
-#define __sanitizer_finish_switch_fiber(saved, stack, bytes) ((void)(saved), (void)(stack), (void)(bytes))
-#define __asan_unpoison_memory_region(begin, bytes) ((void)(begin), (void)(bytes))
+#define START_SWITCH(saved, stack, bytes) ((void)(saved), (void)(stack), (void)(bytes))
+#define FINISH_SWITCH(saved, stack, bytes) ((void)(saved), (void)(stack), (void)(bytes))
+#define UNPOISON(begin, bytes) ((void)(begin), (void)(bytes))
 #endif
 
 namespace asterism {
@@ -40,7 +43,7 @@ class FiberStacks {
     return stack.sp;
   }
   void give(void* top) {
-    __asan_unpoison_memory_region(static_cast<char*>(top) - fiber_stack_bytes, fiber_stack_bytes);
+    UNPOISON(static_cast<char*>(top) - fiber_stack_bytes, fiber_stack_bytes);
     if (spare_.size() < 2) return spare_.push_back(top);
     release(top);
   }
@@ -66,17 +69,17 @@ thread_local FiberStacks fiber_stacks;
 struct Fiber::Switch {
   static void into(Fiber& fiber) {
     void* saved = nullptr;
-    __sanitizer_start_switch_fiber(&saved, static_cast<char*>(fiber.stack_top_) - fiber_stack_bytes, fiber_stack_bytes);
+    START_SWITCH(&saved, static_cast<char*>(fiber.stack_top_) - fiber_stack_bytes, fiber_stack_bytes);
     fiber.context_ = jump_fcontext(fiber.context_, &fiber).fctx;
-    __sanitizer_finish_switch_fiber(saved, nullptr, nullptr);
+    FINISH_SWITCH(saved, nullptr, nullptr);
   }
   static void out_of(Fiber& fiber) {
     void* saved = nullptr;
-    __sanitizer_start_switch_fiber(fiber.has_ended_ ? nullptr : &saved, fiber.caller_stack_, fiber.caller_stack_bytes_);
+    START_SWITCH(fiber.has_ended_ ? nullptr : &saved, fiber.caller_stack_, fiber.caller_stack_bytes_);
     arrive(fiber, jump_fcontext(fiber.context_, nullptr), saved);
   }
   static void arrive(Fiber& fiber, transfer_t from, void* saved) {
-    __sanitizer_finish_switch_fiber(saved, &fiber.caller_stack_, &fiber.caller_stack_bytes_);
+    FINISH_SWITCH(saved, &fiber.caller_stack_, &fiber.caller_stack_bytes_);
     fiber.context_ = from.fctx;
   }
   static void run(transfer_t from) {

@@ -82,8 +82,8 @@ TEST_F(Fibers, UnwindWhenTheirTaskIsCancelled) {
   const auto owned = std::make_shared<int>();
   bool has_returned = false;
   spawn([&] {
-    const std::shared_ptr<int> on_its_stack = owned;
-    while (spend_work(10)) ++*on_its_stack;
+    const std::vector<std::shared_ptr<int>> on_its_stack{owned};
+    while (spend_work(10)) ++*on_its_stack[0];
     has_returned = true;
   });
   executor.run(64);

@@ -35,9 +35,9 @@ class WriteRun {
     const Bindings bound = bindings(values);
     const WriteContext context = write_context();
     WriteBuilder builder(plan, bound, context);
-    Answer<void> done;
-    co_await in_slices([&] { done = builder.prepare(); });
-    CO_TRY_STATUS(std::move(done));
+    Answer<void> prepared;
+    co_await in_slices([&] { prepared = builder.prepare(); });
+    CO_TRY_STATUS(std::move(prepared));
     for (const WriteBuilder::Read& read : builder.reads()) {
       tables::ReadCommand command;
       command.table = plan.table->number;
@@ -56,8 +56,9 @@ class WriteRun {
       const bool has_row = partition != nullptr && !partition->rows.empty();
       CO_TRY_STATUS(answer(builder.add_read(read, partition, has_row ? &partition->rows.front() : nullptr)));
     }
-    co_await in_slices([&] { done = builder.apply(mutations_); });
-    co_return done;
+    Answer<void> applied;
+    co_await in_slices([&] { applied = builder.apply(mutations_); });
+    co_return applied;
   }
   /// Adds the first of the writes, up to one that reads first, and removes them from the span.
   Answer<void> add_leading(std::span<const BoundWrite>& writes) {
