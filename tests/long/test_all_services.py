@@ -205,7 +205,8 @@ def repeat(client, end):
 
 OLDER = [tables, log, files, jobs, swarms, applications, ledgers]
 LOADS = [*OLDER, keys, queues, content, streams, large]
-OVER_BUDGET = pytest.mark.xfail(reason="the shares of all services exceed the budget, and large requests are copied often")
+OVER_BUDGET = pytest.mark.xfail(reason="with all services on two cores a node exceeds its budget, and applications lose leases",
+                                raises=AssertionError)
 
 
 @pytest.mark.parametrize("loads", [*(pytest.param([load], id=load.__name__) for load in LOADS),

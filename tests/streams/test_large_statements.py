@@ -7,11 +7,10 @@ import json
 import psycopg
 import pytest
 
-from cluster import Cluster, peak_resident_mb, wait_until
+from cluster import HOLD_MS_MAX, Cluster, peak_resident_mb, wait_until
 from streams import connect, rows
 
 MEMORY_MIB = 64
-HOLD_MS_MAX = 250
 ROWS = 2000
 # Each of these rows has 100 KB, so all have three times the node's memory. No two are equal.
 WIDE = "(SELECT k, k * 7919 % 10007 || repeat('x', 100000) a FROM numbers)"
