@@ -68,7 +68,7 @@ class Server::Connection {
   bool knows_client() const { return client_.login == nullptr; }
   bool is_logging_in() const { return !knows_client() && pipeline_.pending() > 0 && !pipeline_.closed(); }
 
-  /// Of the request that is arriving. A length alone takes no turn from others.
+  /// Of the request that is arriving. A new connection cannot take the turn with a length alone.
   uint64_t announced_bytes() const {
     const BytesView begun = received_.view();
     if (begun.size() < length_bytes || received_.received() <= LargeRequests::small_bytes_max) return 0;

@@ -32,7 +32,7 @@ struct QueryWork {
   std::optional<Answer> answer{};
   bool is_finished = false;
   Rows taken{};
-  bool has_taken_all = false;  // that the answer has for now
+  bool has_taken_all = false;  // until the answer gets another page
 
   SqlStatus feed(std::span<const InputPage> pages, bool are_last) {
     if (!answer) {
