@@ -55,7 +55,28 @@ void Executor::add(Line& line, Ready& ready) {
 void Executor::post(Ready& ready) { add(line_, ready); }
 void Executor::post_last(Ready& ready) { add(last_, ready); }
 void Executor::post_behind(Ready& ready) { add(behind_, ready); }
-void Executor::post_long(Ready& ready) { add(long_, ready); }
+
+void Executor::post_long(Ready& ready) {
+  may_have_long_ = true;
+  add(long_[ready.account_], ready);
+}
+
+std::optional<LoopAccount> Executor::next_long_account() const {
+  for (size_t step = 1; step <= long_.size(); ++step) {
+    const auto account = static_cast<LoopAccount>((last_long_account_ + step) % long_.size());
+    if (!long_[account].empty()) return account;
+  }
+  return std::nullopt;
+}
+
+size_t Executor::run_long() {
+  const std::optional<LoopAccount> account = next_long_account();
+  may_have_long_ = account.has_value();
+  if (!account) return 0;
+  last_long_account_ = *account;
+  run_first(long_[*account]);
+  return 1;
+}
 
 Executor::Line& Executor::next_line() {
   const bool its_turn = !behind_.empty() && (line_.empty() || since_behind_ >= others_first);
@@ -91,11 +112,8 @@ size_t Executor::run(size_t most) {
     run_first(line);
     if (&line == &behind_ && clock_.now() - began >= yielded_turns_time_most) break;
   }
-  if (looked || !long_.empty()) ran += run_last();
-  if (!long_.empty()) {
-    run_first(long_);
-    ++ran;
-  }
+  if (looked || has_long()) ran += run_last();
+  if (may_have_long_) ran += run_long();
   meter_.end_turn();
   running_ = false;
   return ran;

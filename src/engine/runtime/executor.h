@@ -88,7 +88,8 @@ class Executor {
   /// The steps that such work counts for in run().
   static constexpr size_t steps_of_a_turn = 8;
   /// The same for work that holds the core for long, a millisecond say: each run() ends with one of these, however many
-  /// wait, and the runtime looks for new work before the next.
+  /// wait, and the runtime looks for new work before the next. The accounts take turns, so a service with much long
+  /// work gets no more of the loop than one with little.
   void post_long(Ready& ready);
 
   /// Long work gives way after this time, or after as many units of work as take so long (engine/base/work.h).
@@ -105,7 +106,7 @@ class Executor {
   /// Fires the timers that are due and runs ready work, until nothing but long things is or `most` things were run,
   /// and one long thing. Returns how many were.
   size_t run(size_t most);
-  bool idle() const { return line_.empty() && last_.empty() && behind_.empty() && long_.empty(); }
+  bool idle() const { return line_.empty() && last_.empty() && behind_.empty() && !has_long(); }
   /// When the earliest timer is due.
   std::optional<Instant> next_deadline() const;
   /// Called when work appears while run() is not running: something was posted, or a timer became the earliest.
@@ -129,6 +130,9 @@ class Executor {
   };
 
   Line& next_line();
+  bool has_long() const { return may_have_long_ && next_long_account(); }
+  std::optional<LoopAccount> next_long_account() const;
+  size_t run_long();
   void add(Line& line, Ready& ready);
   void run_first(Line& line);
   size_t run_last();
@@ -146,12 +150,15 @@ class Executor {
   LoopMeter meter_{clock_};
   uint64_t slice_work_ = slice_time / work_unit;
   const SuspendableWork* holder_of_much_memory_ = nullptr;
-  Line line_, last_, behind_, long_;
+  Line line_, last_, behind_;
+  bool may_have_long_ = false;  // work that is cancelled leaves its line unnoticed
+  LoopAccount last_long_account_ = 0;
   size_t since_behind_ = 0;
   std::vector<Armed> heap_;
   uint64_t next_sequence_ = 0;
   bool running_ = false;
   std::move_only_function<void()> wake_;
+  std::array<Line, LoopMeter::accounts_max> long_;  // by account
 };
 
 }  // namespace asterism
