@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <cstdint>
 
+#include "engine/base/memory_allowance.h"
+
 namespace asterism {
 
 /// Nobody waits for another holder, so a client that stalls stops nobody. While the share is used up, each holder works
@@ -27,6 +29,7 @@ class MemoryShare {
       bytes_ = bytes;
     }
     bool share_is_used_up() const { return share_ != nullptr && share_->available() == 0; }
+    bool share_is_at_limit() const { return share_ != nullptr && share_->is_at_limit(); }
 
    private:
     MemoryShare* const share_;
@@ -34,7 +37,9 @@ class MemoryShare {
   };
 
   uint64_t used() const { return used_; }
-  uint64_t available() const { return bytes_max_ - std::min(bytes_max_, used_); }
+  /// For a service that refuses requests: the node's memory allowance does not count.
+  bool is_at_limit() const { return used_ >= bytes_max_; }
+  uint64_t available() const { return std::max(allowed_bytes(bytes_max_), used_) - used_; }
 
  private:
   const uint64_t bytes_max_;

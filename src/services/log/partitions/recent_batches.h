@@ -5,6 +5,8 @@
 #include <deque>
 #include <functional>
 
+#include "engine/base/memory_allowance.h"
+
 namespace asterism::log {
 
 /// Those written longest ago go first, whichever partition has them.
@@ -16,7 +18,7 @@ class RecentBatches {
   void add(const void* owner, uint64_t bytes, std::function<void()> drop) {
     held_.push_back({owner, bytes, std::move(drop)});
     bytes_ += bytes;
-    while (bytes_ > bytes_most_) {
+    while (bytes_ > allowed_bytes(bytes_most_)) {
       Held oldest = std::move(held_.front());
       held_.pop_front();
       bytes_ -= oldest.bytes;

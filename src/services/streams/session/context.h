@@ -41,7 +41,7 @@ inline std::unexpected<SqlError> node_lacks_memory() {
 inline SqlStatus hold(MemoryShare::Hold& holder, uint64_t bytes) {
   const bool grows = bytes > holder.bytes();
   holder.set(bytes);
-  if (grows && bytes > unchecked_bytes_max && holder.share_is_used_up()) return node_lacks_memory();
+  if (grows && bytes > unchecked_bytes_max && holder.share_is_at_limit()) return node_lacks_memory();
   return {};
 }
 

@@ -184,7 +184,7 @@ Task<SqlStatus> Session::prepare(std::string name, std::string text, std::vector
   if (statements_.size() >= statements_max)
     co_return sql_error(sqlstate::program_limit_exceeded, "a session has at most {} prepared statements",
                         statements_max);
-  if (!name.empty() && context_.memory.available() == 0) co_return node_lacks_memory();
+  if (!name.empty() && context_.memory.is_at_limit()) co_return node_lacks_memory();
   auto prepared = std::make_shared<Prepared>(context_);
   CO_TRY(prepared->script, co_await parse_script(context_, std::move(text)));
   const Script& script = *prepared->script;
@@ -226,7 +226,7 @@ SqlStatus Session::add_portal(const std::string& name, std::shared_ptr<Portal> p
   if (portals_.contains(name)) return sql_error(sqlstate::duplicate_cursor, "cursor \"{}\" already exists", name);
   if (portals_.size() >= portals_max)
     return sql_error(sqlstate::program_limit_exceeded, "a session has at most {} portals and cursors", portals_max);
-  if (!name.empty() && context_.memory.available() == 0) return node_lacks_memory();
+  if (!name.empty() && context_.memory.is_at_limit()) return node_lacks_memory();
   portals_[name] = std::move(portal);
   return {};
 }

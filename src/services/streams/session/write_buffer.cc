@@ -111,7 +111,7 @@ SqlStatus WriteBuffer::change(const std::shared_ptr<const Relation>& table, cons
   entry.stored_copies = std::max(entry.stored_copies, entry.added_by_statement - entry.weight);
   assign(changed, std::move(bytes), entry);
 
-  if (held_.bytes() > unchecked_bytes_max && held_.share_is_used_up()) return node_lacks_memory();
+  if (held_.bytes() > unchecked_bytes_max && held_.share_is_at_limit()) return node_lacks_memory();
   if (row_bytes_ <= write_bytes_max) return {};
   SqlError error(sqlstate::program_limit_exceeded,
                  fmt::format("the transaction changes more than {} bytes", write_bytes_max));

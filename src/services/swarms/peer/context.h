@@ -5,6 +5,7 @@
 
 #include "engine/base/defects.h"
 #include "engine/base/log.h"
+#include "engine/base/memory_allowance.h"
 #include "engine/ports/compute.h"
 #include "engine/ports/datagrams.h"
 #include "engine/ports/loopback.h"
@@ -64,7 +65,7 @@ struct PeerContext {
 
   /// The cache has the memory that arriving pieces leave.
   uint64_t cache_bytes_max() const {
-    return ports.memory_bytes - std::min(ports.memory_bytes, arriving_max - arriving.available());
+    return allowed_bytes(ports.memory_bytes - std::min(ports.memory_bytes, arriving_max - arriving.available()));
   }
   Task<Semaphore::Permit> room_to_read(uint64_t bytes) { return reading.acquire(std::min(bytes, reading_max)); }
   /// The port that a tracker or a peer at `host` is told; 0 if nobody there could connect to it.

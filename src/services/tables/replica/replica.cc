@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "engine/base/memory_allowance.h"
 #include "services/tables/defects.h"
 #include "services/tables/replica/purge.h"
 
@@ -374,9 +375,10 @@ void Replica::clear_caches() {
 
 /// The memtable borrows the memory that the caches do not use.
 void Replica::trim_caches() {
-  while (cache_.bytes() + slices_.bytes() > options_.caches_bytes)
+  const uint64_t caches_bytes = allowed_bytes(options_.caches_bytes);
+  while (cache_.bytes() + slices_.bytes() > caches_bytes)
     cache_.oldest_use() < slices_.oldest_use() ? cache_.forget_oldest() : slices_.forget_oldest();
-  store_.lend(options_.caches_bytes - cache_.bytes() - slices_.bytes());
+  store_.lend(caches_bytes - cache_.bytes() - slices_.bytes());
   if (store_.should_flush()) work_.wake_all();
 }
 
