@@ -49,14 +49,13 @@ Result<Bytes> decode_answer(Bytes answer) {
 }  // namespace
 
 GroupClient::GroupClient(Executor& executor, Random& random, Rpc& rpc, const ClusterState& cluster,
-                         const Liveness& liveness, raft::Host& host, const StateStore& store, const Defects& defects)
+                         const Liveness& liveness, raft::Host& host, const Defects& defects)
     : executor_(executor),
       random_(random),
       rpc_(rpc),
       cluster_(cluster),
       liveness_(liveness),
       host_(host),
-      store_(store),
       defects_(defects) {
   rpc.handle(rpc_method::group_propose, [this](RpcRequest request) { return serve_propose(std::move(request)); });
   rpc.handle(rpc_method::group_propose_since,
@@ -109,8 +108,6 @@ Task<Result<Bytes>> GroupClient::while_it_leads(ShardId group, NodeId node, Task
 Task<Result<Bytes>> GroupClient::call(ShardId group, NodeId node, RpcMethod method, Bytes request, Instant deadline) {
   return while_it_leads(group, node, rpc_.call(node, method, std::move(request), deadline), deadline);
 }
-
-bool GroupClient::must_wait(ShardId group) const { return store_.behind() || host_.is_full(group); }
 
 /// Returns an encoded answer.
 Task<Result<Bytes>> GroupClient::send_command(NodeId leader, Command& command, Instant deadline) {
@@ -167,7 +164,8 @@ Task<Result<Bytes>> GroupClient::serve_propose_since(RpcRequest request) {
   const group::LogIndex since{in.varint()};
   const uint64_t entries_most = in.varint();
   const ShardId group{in.varint()};
-  while (must_wait(group) && executor_.now() < request.deadline) co_await sleep_for(try_again_after);
+  while (host_.must_wait(group, request.payload.size()) && executor_.now() < request.deadline)
+    co_await sleep_for(try_again_after);
   if (!host_.is_leader(group)) co_return fail(ErrorCode::not_leader, "group {} is led elsewhere", group);
   Bytes answer;
   ByteWriter out(answer);
@@ -184,7 +182,8 @@ Task<Result<Bytes>> GroupClient::serve_propose_since(RpcRequest request) {
 Task<Result<Bytes>> GroupClient::serve_propose(RpcRequest request) {
   ByteReader in(request.payload);
   const ShardId group{in.varint()};
-  while (must_wait(group) && executor_.now() < request.deadline) co_await sleep_for(try_again_after);
+  while (host_.must_wait(group, request.payload.size()) && executor_.now() < request.deadline)
+    co_await sleep_for(try_again_after);
   CO_TRY(auto committed, co_await host_.propose(group, Bytes(in.rest())));
   co_return encode_answer(committed.outcome);
 }

@@ -25,7 +25,7 @@ class GroupClient {
 
   /// Registers its RPC handlers. All must outlive it.
   GroupClient(Executor& executor, Random& random, Rpc& rpc, const ClusterState& cluster, const Liveness& liveness,
-              raft::Host& host, const StateStore& store, const Defects& defects);
+              raft::Host& host, const Defects& defects);
 
   // For any group.
 
@@ -63,7 +63,6 @@ class GroupClient {
 
   NodeId choose_node(const GroupInfo& group, size_t attempt) const;
   Task<Result<Bytes>> call(ShardId group, NodeId node, RpcMethod method, Bytes request, Instant deadline);
-  bool must_wait(ShardId group) const;
   Task<Result<Bytes>> send_command(NodeId leader, Command& command, Instant deadline);
   Task<Result<Bytes>> serve_propose_since(RpcRequest request);
   Task<Result<Bytes>> serve_propose(RpcRequest request);
@@ -75,7 +74,6 @@ class GroupClient {
   const ClusterState& cluster_;
   const Liveness& liveness_;
   raft::Host& host_;
-  const StateStore& store_;
   const Defects& defects_;
   std::map<std::string, Answer> answers_;
   std::map<ShardId, group::LogIndex> committed_;  // as the leaders have said

@@ -175,8 +175,8 @@ Task<Status> Member::open(OtherOwners others) {
   };
   CO_TRY(wal_, co_await WriteAheadLog::open(ports.disk, ports.executor, wal_options, replay));
   host.start(*wal_);
-  group_client_ = std::make_unique<GroupClient>(ports.executor, ports.random, rpc, cluster, liveness, host, *state_,
-                                                options.defects);
+  group_client_ =
+      std::make_unique<GroupClient>(ports.executor, ports.random, rpc, cluster, liveness, host, options.defects);
   group_verifier_ = std::make_unique<GroupVerifier>(ports.executor, ports.disk, rpc, cluster, host, *state_);
   group_repair_ = std::make_unique<GroupRepair>(*this);
   co_return Status{};

@@ -27,8 +27,8 @@ class LocalGroups {
   /// The same, proposed before this returns: entries are logged in the order of calls. Errors here, too_large among
   /// them, say that nothing was done; the others are sent.
   virtual Status propose(ShardId group, Buffer payload, OneShot<Committed>::Sender outcome) = 0;
-  /// Whether a proposal would fail with `overloaded`.
-  virtual bool is_full(ShardId group) const = 0;
+  /// Whether a proposal of this size should wait: it would fail with `overloaded`, or the state store lags.
+  virtual bool must_wait(ShardId group, size_t bytes) const = 0;
   /// Completes when this node has applied everything that was committed when it was called. Errors: not_leader,
   /// unavailable, overloaded.
   virtual Task<Status> read_barrier(ShardId group) = 0;

@@ -16,6 +16,8 @@ constexpr uint64_t get_work = 10, seek_work = 30, visit_work = 2, change_work = 
 constexpr uint64_t tombstones_at_once = 256;
 /// Changes that take more slices are committed in parts.
 constexpr uint64_t slices_committed_at_once = 8;
+/// A group may write so much during a flush that lags.
+constexpr uint64_t light_writer_bytes_max = 64 << 10;
 
 std::unexpected<Error> half_applied() { return fail(ErrorCode::unavailable, "the group is applying a long command"); }
 
@@ -110,11 +112,32 @@ Status StoredMap::apply(std::span<const Change> changes) {
   auto behind = changes_.end();
   for (const Change& change : changes) {
     behind = std::next(changes_.insert_or_assign(behind, change.key, change.value));
-    const size_t bytes = change.key.size() + (change.value ? change.value->size() : 0);
-    changed_bytes_ += bytes;
-    spend_work(change_work + bytes / bytes_per_work);
+    count_change(change.key, change.value);
   }
   return {};
+}
+
+Status StoredMap::write(Bytes key, std::optional<Bytes> value) {
+  if (changes_.empty()) changed_bytes_ = 0;
+  const auto changed = changes_.insert_or_assign(changes_.end(), std::move(key), std::move(value));
+  count_change(changed->first, changed->second);
+  return {};
+}
+
+void StoredMap::count_change(BytesView changed, const std::optional<Bytes>& value) {
+  const size_t bytes = changed.size() + (value ? value->size() : 0);
+  changed_bytes_ += bytes;
+  spend_work(change_work + bytes / bytes_per_work);
+}
+
+bool StoredMap::must_wait(size_t entry_bytes) const {
+  return store_.behind() && unflushed_bytes() + entry_bytes > light_writer_bytes_max;
+}
+
+void StoredMap::write_batch(KeyValueStore::Batch& batch) {
+  unflushed_bytes_ = unflushed_bytes() + batch.bytes();
+  unflushed_since_ = store_.flushes();
+  store_.apply(batch);
 }
 
 /// Everything of these generations and those between them.
@@ -162,7 +185,7 @@ void StoredMap::add_change(KeyValueStore::Batch& batch, BytesView changed, const
 
 void StoredMap::write_position(KeyValueStore::Batch& batch) {
   batch.put(key(generation_, position_kind), encode_index(applied_));
-  store_.apply(batch);
+  write_batch(batch);
   written_ = applied_;
 }
 
@@ -181,7 +204,7 @@ bool StoredMap::write_parts() {
       add_change(batch, changed, value);
       work += change_work + (changed.size() + (value ? value->size() : 0)) / bytes_per_work;
     }
-    store_.apply(batch);
+    write_batch(batch);
     spend_work(work);
   }
   is_partly_written_ = false;

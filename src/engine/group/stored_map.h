@@ -17,12 +17,13 @@ class StoredMap final : public OrderedMap {
   /// The store must outlive it.
   StoredMap(StateStore& store, ShardId group);
 
-  // For the state machine, which changes it in apply() only. Reads see all changes. All three count their work, and so
+  // For the state machine, which changes it in apply() only. Reads see all changes. These four count their work, and so
   // may give way on a fiber.
 
   Result<std::optional<Bytes>> get(BytesView key) const override;
   Status scan(BytesView from, BytesView to, const Visit& visit) const override;
   Status apply(std::span<const Change> changes) override;
+  Status write(Bytes key, std::optional<Bytes> value) override;
   /// Removes everything, for a group that ended here. Nothing may be done with it afterwards.
   void erase();
   /// The keys in the store of all that a group has ever had.
@@ -50,6 +51,9 @@ class StoredMap final : public OrderedMap {
   uint64_t changed_bytes() const { return changes_.empty() ? 0 : changed_bytes_; }
   /// The sender of a copy should wait.
   bool behind() const { return store_.behind(); }
+  /// Whether an entry of this size should wait for the store's flush. A group that writes little never waits, so that
+  /// leases and sessions do not depend on the load of other groups.
+  bool must_wait(size_t entry_bytes) const;
   /// Calls back when everything up to applied() is durable.
   void sync(Callback<void> done);
 
@@ -83,6 +87,9 @@ class StoredMap final : public OrderedMap {
   Bytes key(uint32_t generation, char kind, BytesView key = {}) const;
   void remove(uint32_t from, uint32_t to);
   void add_change(KeyValueStore::Batch& batch, BytesView changed, const std::optional<Bytes>& value);
+  void count_change(BytesView changed, const std::optional<Bytes>& value);
+  void write_batch(KeyValueStore::Batch& batch);
+  uint64_t unflushed_bytes() const { return unflushed_since_ == store_.flushes() ? unflushed_bytes_ : 0; }
   void write_position(KeyValueStore::Batch& batch);
   bool write_parts();
   bool pass_tombstones(KeyValueStore::Iterator& stored) const;
@@ -94,6 +101,7 @@ class StoredMap final : public OrderedMap {
   LogIndex applied_, written_;
   std::map<Bytes, std::optional<Bytes>, std::less<>> changes_;  // of entries that are being applied
   uint64_t changed_bytes_ = 0;
+  uint64_t unflushed_bytes_ = 0, unflushed_since_ = 0;  // written since the store began its flush of this number
   bool is_partly_written_ = false, is_half_applied_ = false;
   mutable EmptyRanges empty_;  // in the store
 };

@@ -679,9 +679,11 @@ Task<Result<Host::Committed>> Host::propose(ShardId id, Bytes payload) {
   co_return co_await outcome.receive();
 }
 
-bool Host::is_full(ShardId id) const {
+bool Host::must_wait(ShardId id, size_t bytes) const {
   const Group* group = find(id);
-  return group != nullptr && !stopped() && group->raft->is_full();
+  if (group == nullptr || stopped()) return false;  // the proposal fails at once
+  const StoredMap* map = group->machine.stored_map();
+  return group->raft->is_full() || (map != nullptr && map->must_wait(bytes));
 }
 
 Task<Status> Host::read_barrier(ShardId id) {

@@ -114,7 +114,7 @@ class Host final : public group::LocalGroups {
   using Committed = group::Committed;
   Task<Result<Committed>> propose(ShardId group, Bytes payload) override;
   Status propose(ShardId group, Buffer payload, OneShot<Committed>::Sender outcome) override;
-  bool is_full(ShardId group) const override;
+  bool must_wait(ShardId group, size_t bytes) const override;
   Task<Status> read_barrier(ShardId group) override;
   Task<Status> read(ShardId group, std::move_only_function<void()> reader) override;
   Task<void> between_entries(ShardId group) override;

@@ -30,7 +30,9 @@ Task<void> Host::keep_applying(Group& group) {
       while (!group.resume_batch());
     } else {
       co_await long_turn();
-      while (is_behind(group)) co_await sleep_for(store_room_poll);
+      const StoredMap* map = group.machine.stored_map();
+      const size_t bytes = group.unapplied[group.next_unapplied].bytes().size();
+      while (map != nullptr && map->must_wait(bytes)) co_await sleep_for(store_room_poll);
       if (group.seat && !group.seat_of_entries) group.seat_entries(co_await group.seat->take());
       if (stopped() || !begin_batch(group)) continue;
     }

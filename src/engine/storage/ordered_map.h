@@ -27,6 +27,11 @@ class OrderedMap {
   virtual Status scan(BytesView from, BytesView to, const Visit& visit) const = 0;
   /// All changes take effect, in their order, or none does.
   virtual Status apply(std::span<const Change> changes) = 0;
+  /// Applies one change; without a value the key is removed. A map that keeps the value need not copy it.
+  virtual Status write(Bytes key, std::optional<Bytes> value) {
+    const Change change{.key = std::move(key), .value = std::move(value)};
+    return apply({&change, 1});
+  }
 };
 
 class InMemoryMap : public OrderedMap {

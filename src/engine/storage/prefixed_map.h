@@ -23,6 +23,7 @@ class PrefixedMap final : public OrderedMap {
     for (const Change& change : changes) within.push_back({.key = prefixed(change.key), .value = change.value});
     return whole_.apply(within);
   }
+  Status write(Bytes key, std::optional<Bytes> value) override { return whole_.write(prefixed(key), std::move(value)); }
 
  private:
   Bytes prefixed(BytesView key) const { return Bytes(prefix_).append(key); }

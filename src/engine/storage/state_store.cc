@@ -106,6 +106,7 @@ Task<void> StateStore::flush() {
     while (has_parts_) co_await parts_ended_.wait();
     std::vector<Callback<void>> waiting = std::exchange(waiting_, {});
     ++writers_;
+    ++flushes_;
     Status flushed = failure_ ? Status(fail(*failure_)) : co_await store_->flush();
     if (flushed && store_->should_compact()) flushed = co_await store_->compact();
     --writers_;

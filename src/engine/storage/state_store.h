@@ -29,6 +29,8 @@ class StateStore {
   Task<Status> reclaim(std::vector<KeyValueStore::Range> ranges);
   /// Flushes lag behind: callers that propose changes should wait.
   bool behind() const { return store_->should_flush() && flushing_ && !has_parts_; }
+  /// How many flushes have begun.
+  uint64_t flushes() const { return flushes_; }
 
   /// Lets a fiber apply one change as several batches, and give way between them: no flush holds only some of those up
   /// to end_parts(). It waits for a flush that runs. False: the change must be one batch.
@@ -50,6 +52,7 @@ class StateStore {
   bool flushing_ = false, has_parts_ = false, tends_deleted_ = false;
   /// Flushes and compactions that run. Both write the memtable to a file, at a moment that is not known here.
   size_t writers_ = 0;
+  uint64_t flushes_ = 0;
   WaitQueue parts_ended_;
   DeletedRanges deleted_;
   std::optional<Error> failure_;

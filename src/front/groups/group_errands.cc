@@ -12,7 +12,7 @@ constexpr Duration timer_sleep_max = 10s;
 
 Task<Result<Bytes>> commit_entry(Member& member, ShardId group, Bytes entry, Instant deadline) {
   // A refused entry would be sent again, over links that may be the reason for the refusal.
-  while (member.state().behind() || member.local_groups.is_full(group)) {
+  while (member.local_groups.must_wait(group, entry.size())) {
     if (member.ports.executor.now() >= deadline)
       co_return fail(ErrorCode::overloaded, "the state store or the other replicas lag behind");
     co_await sleep_for(store_poll);

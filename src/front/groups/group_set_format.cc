@@ -49,11 +49,6 @@ Bytes encode_number(uint64_t value) {
   return number.SerializeAsString();
 }
 
-Status write_key(OrderedMap& map, Bytes key, std::optional<Bytes> value) {
-  const OrderedMap::Change change{std::move(key), std::move(value)};
-  return map.apply(std::span(&change, 1));
-}
-
 Status check_size(std::string_view what, BytesView message) {
   if (message.size() <= message_bytes_max) return {};
   return fail(ErrorCode::too_large, "{} has {} bytes; the limit is {}", what, message.size(), message_bytes_max);

@@ -36,8 +36,6 @@ Result<bool> read_record(const OrderedMap& map, BytesView key, google::protobuf:
 /// 0 where the key is absent. Errors: corrupt, io.
 Result<uint64_t> read_number(const OrderedMap& map, BytesView key);
 Bytes encode_number(uint64_t value);
-/// Without a value the key is removed.
-Status write_key(OrderedMap& map, Bytes key, std::optional<Bytes> value);
 
 /// Errors: too_large beyond message_bytes_max. `what`: "a command".
 Status check_size(std::string_view what, BytesView message);

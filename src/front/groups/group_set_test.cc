@@ -355,7 +355,7 @@ TEST(GroupSet, VerifyFindsAReplicaThatDiffers) {
   Cluster cluster;
   cluster.prepare(1);
   group::StoredMap& map = *cluster.node(2).journal(1)->stored_map();
-  ASSERT_TRUE(group_set::write_key(map, "stray", "value"));
+  ASSERT_TRUE(map.write("stray", "value"));
   map.commit(map.applied());
   EXPECT_EQ(cluster.verify().size(), 1u);
 }

@@ -27,8 +27,8 @@ Status StoredOutbox::add(uint32_t target, BytesView command, uint64_t bytes_max)
   lane.set_added(lane.added() + 1);
   lane.set_bytes(lane.bytes() + weight_of(command));
   targets_.insert(target);
-  TRY_STATUS(write_key(map_, make_key(KeyKind::outgoing, {target, lane.added()}), Bytes(command)));
-  return write_key(map_, std::move(lane_key), lane.SerializeAsString());
+  TRY_STATUS(map_.write(make_key(KeyKind::outgoing, {target, lane.added()}), Bytes(command)));
+  return map_.write(std::move(lane_key), lane.SerializeAsString());
 }
 
 Status StoredOutbox::read(uint32_t target, Delivery& delivery) const {
@@ -77,7 +77,7 @@ Result<uint64_t> StoredOutbox::receive(const Delivery& delivery, const std::func
     received = std::max(received, sequence);
     ++sequence;
   }
-  TRY_STATUS(write_key(map_, std::move(key), encode_number(received)));
+  TRY_STATUS(map_.write(std::move(key), encode_number(received)));
   return received;
 }
 

@@ -23,8 +23,8 @@ Result<std::optional<Bytes>> StoredSessions::apply_once(const BatchId& batch, ui
   Bytes outcomes = execute();
   session.set_sequence(batch.sequence);
   session.set_used(index);
-  TRY_STATUS(write_key(map_, std::move(session_key), session.SerializeAsString()));
-  TRY_STATUS(write_key(map_, std::move(outcomes_key), outcomes));
+  TRY_STATUS(map_.write(std::move(session_key), session.SerializeAsString()));
+  TRY_STATUS(map_.write(std::move(outcomes_key), outcomes));
   return outcomes;
 }
 
@@ -54,9 +54,9 @@ Status StoredSessions::make_room() {
   }));
   TRY_STATUS(parsed);
   if (count < sessions_max) return {};
-  TRY_STATUS(write_key(map_, make_key(KeyKind::session, {oldest}), std::nullopt));
-  TRY_STATUS(write_key(map_, make_key(KeyKind::outcomes, {oldest}), std::nullopt));
-  return write_key(map_, make_key(KeyKind::evicted), encode_number(oldest_used));
+  TRY_STATUS(map_.write(make_key(KeyKind::session, {oldest}), std::nullopt));
+  TRY_STATUS(map_.write(make_key(KeyKind::outcomes, {oldest}), std::nullopt));
+  return map_.write(make_key(KeyKind::evicted), encode_number(oldest_used));
 }
 
 }  // namespace asterism::group_set

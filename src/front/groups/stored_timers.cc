@@ -28,8 +28,8 @@ Status StoredTimers::set(BytesView name, WallTime time, BytesView command) {
   const int64_t us = std::clamp<int64_t>(time.us, 0, no_timer_us - 1);
   Bytes key = timer_key(us, name);
   if (key < first_key_) first_key_ = key;
-  TRY_STATUS(write_key(map_, make_key(KeyKind::due, {}, name), encode_number(us)));
-  return write_key(map_, std::move(key), Bytes(command));
+  TRY_STATUS(map_.write(make_key(KeyKind::due, {}, name), encode_number(us)));
+  return map_.write(std::move(key), Bytes(command));
 }
 
 Status StoredTimers::cancel(BytesView name) {
@@ -37,8 +37,8 @@ Status StoredTimers::cancel(BytesView name) {
   Number time;
   TRY(const bool is_set, read_record(map_, due_key, time));
   if (!is_set) return {};
-  TRY_STATUS(write_key(map_, make_key(KeyKind::timer, {time.value()}, name), std::nullopt));
-  return write_key(map_, std::move(due_key), std::nullopt);
+  TRY_STATUS(map_.write(make_key(KeyKind::timer, {time.value()}, name), std::nullopt));
+  return map_.write(std::move(due_key), std::nullopt);
 }
 
 Result<std::optional<WallTime>> StoredTimers::first() {
@@ -71,8 +71,8 @@ Result<std::optional<Bytes>> StoredTimers::take(BytesView name, WallTime now) {
   if (!is_set || static_cast<int64_t>(time.value()) > now.us) return std::nullopt;
   Bytes key = make_key(KeyKind::timer, {time.value()}, name);
   TRY(auto command, map_.get(key));
-  TRY_STATUS(write_key(map_, std::move(key), std::nullopt));
-  TRY_STATUS(write_key(map_, std::move(due_key), std::nullopt));
+  TRY_STATUS(map_.write(std::move(key), std::nullopt));
+  TRY_STATUS(map_.write(std::move(due_key), std::nullopt));
   return command;
 }
 

@@ -65,7 +65,7 @@ Result<bool> BlockIndex::is_complete(const Cid& node) const {
 }
 
 Status BlockIndex::store(BytesView hash, const proto::Block& before, proto::Block after) {
-  if (is_unheld(before)) TRY_STATUS(write_key(map_, unheld_key(before), std::nullopt));
+  if (is_unheld(before)) TRY_STATUS(map_.write(unheld_key(before), std::nullopt));
   after.clear_unheld_entry();
   if (is_unheld(after)) {
     totals_.set_unheld_entries(totals_.unheld_entries() + 1);
@@ -74,11 +74,10 @@ Status BlockIndex::store(BytesView hash, const proto::Block& before, proto::Bloc
     ByteWriter(time).u64_be(static_cast<uint64_t>(after.touched_us()));
     Bytes key = unheld_key(after);
     if (key < totals_.first_unheld()) totals_.set_first_unheld(key);
-    TRY_STATUS(write_key(map_, std::move(key), time.append(hash)));
+    TRY_STATUS(map_.write(std::move(key), time.append(hash)));
   }
   const bool is_needed = after.is_stored() || after.holders() > 0;
-  return write_key(map_, key_of(KeyKind::block, hash),
-                   is_needed ? std::optional(after.SerializeAsString()) : std::nullopt);
+  return map_.write(key_of(KeyKind::block, hash), is_needed ? std::optional(after.SerializeAsString()) : std::nullopt);
 }
 
 Status BlockIndex::note_use(proto::Block& block) const {
@@ -110,7 +109,7 @@ Status BlockIndex::put(const proto::Put& put) {
     totals_.set_bytes(totals_.bytes() + put.bytes());
     if (put.has_place()) *block.mutable_place() = put.place();
     TRY_STATUS(put.has_place() ? count_in_pack(put.place().pack(), 1)
-                               : write_key(map_, key_of(KeyKind::data, put.hash()), put.data()));
+                               : map_.write(key_of(KeyKind::data, put.hash()), put.data()));
     TRY(const Cid leaf, node_with(codec::raw, put.hash()));
     if (block.holders() > 0) TRY_STATUS(queue_completed(leaf));
   }
@@ -132,11 +131,11 @@ Status BlockIndex::add_reading(const Cid& node, const proto::Put& put, proto::Bl
     if (is_there) add_child(reading, *below, link.count());
     if (is_there) continue;
     reading.set_missing(reading.missing() + 1);
-    TRY_STATUS(write_key(map_, key_of(KeyKind::waiting, link.node() + node.bytes()), link.SerializeAsString()));
+    TRY_STATUS(map_.write(key_of(KeyKind::waiting, link.node() + node.bytes()), link.SerializeAsString()));
   }
   if (reading.missing() == 0 && block.holders() > 0) TRY_STATUS(queue_completed(node));
   if (put.links().links().empty()) return {};
-  return write_key(map_, key_of(KeyKind::links, node.bytes()), put.links().SerializeAsString());
+  return map_.write(key_of(KeyKind::links, node.bytes()), put.links().SerializeAsString());
 }
 
 Result<bool> BlockIndex::touch(BytesView hash) {
@@ -167,7 +166,7 @@ Status BlockIndex::release(const Multihash& hash, uint64_t holder_tick) {
 
 Status BlockIndex::queue_completed(const Cid& node) {
   totals_.set_next_completed(totals_.next_completed() + 1);
-  return write_key(map_, key_of(KeyKind::completed, totals_.next_completed() - 1), node.bytes());
+  return map_.write(key_of(KeyKind::completed, totals_.next_completed() - 1), node.bytes());
 }
 
 Result<bool> BlockIndex::settle(size_t max) {
@@ -179,7 +178,7 @@ Result<bool> BlockIndex::settle(size_t max) {
     TRY(const size_t told, tell_parents(child, max));
     work += told;
     if (told == max) continue;
-    TRY_STATUS(write_key(map_, key, std::nullopt));
+    TRY_STATUS(map_.write(key, std::nullopt));
     totals_.set_first_completed(totals_.first_completed() + 1);
   }
   return false;
@@ -195,7 +194,7 @@ Result<size_t> BlockIndex::tell_parents(const Cid& child, size_t max) {
     TRY_STATUS(parse_record(value, link));
     TRY(const Cid parent, Cid::decode(node));
     TRY_STATUS(complete_child(parent, *reading, link.count()));
-    TRY_STATUS(write_key(map_, prefix + node, std::nullopt));
+    TRY_STATUS(map_.write(prefix + node, std::nullopt));
   }
   return parents.size();
 }
@@ -208,7 +207,7 @@ Status BlockIndex::complete_child(const Cid& parent, const proto::Reading& child
   add_child(reading, child, links);
   reading.set_missing(reading.missing() - 1);
   if (reading.missing() == 0 && block.holders() > 0) TRY_STATUS(queue_completed(parent));
-  return write_key(map_, key_of(KeyKind::block, parent.hash.bytes()), block.SerializeAsString());
+  return map_.write(key_of(KeyKind::block, parent.hash.bytes()), block.SerializeAsString());
 }
 
 Result<std::optional<Bytes>> BlockIndex::first_garbage(uint64_t before_tick, int64_t before_us) {
@@ -250,7 +249,7 @@ Result<size_t> BlockIndex::remove(BytesView hash) {
   }
   if (block.has_stamps()) TRY_STATUS(drop_stamps(hash));
   TRY_STATUS(block.has_place() ? count_in_pack(block.place().pack(), -1)
-                               : write_key(map_, key_of(KeyKind::data, hash), std::nullopt));
+                               : map_.write(key_of(KeyKind::data, hash), std::nullopt));
   totals_.set_blocks(totals_.blocks() - 1);
   totals_.set_bytes(totals_.bytes() - block.bytes());
   TRY_STATUS(store(hash, block, proto::Block()));
@@ -265,10 +264,9 @@ Result<size_t> BlockIndex::drop_links(const Cid& node, uint64_t tick) {
   for (const proto::Link& link : links.links()) {
     TRY(const Cid child, Cid::decode(link.node()));
     TRY_STATUS(release(child.hash, tick));
-    if (!waits_for_none)
-      TRY_STATUS(write_key(map_, key_of(KeyKind::waiting, link.node() + node.bytes()), std::nullopt));
+    if (!waits_for_none) TRY_STATUS(map_.write(key_of(KeyKind::waiting, link.node() + node.bytes()), std::nullopt));
   }
-  TRY_STATUS(write_key(map_, key_of(KeyKind::links, node.bytes()), std::nullopt));
+  TRY_STATUS(map_.write(key_of(KeyKind::links, node.bytes()), std::nullopt));
   return links.links_size();
 }
 
@@ -278,10 +276,10 @@ Status BlockIndex::count_in_pack(uint64_t pack, int change) {
   if (!is_known) return fail(ErrorCode::corrupt, "pack {:016x} is unknown", pack);
   const uint64_t blocks = record.blocks() + static_cast<uint64_t>(change);
   const bool seems_empty = blocks == 0 || (change < 0 && defects_.has(defect::remove_used_packs));
-  if (record.blocks() == 0) TRY_STATUS(write_key(map_, key_of(KeyKind::empty_pack, pack), std::nullopt));
-  if (seems_empty) TRY_STATUS(write_key(map_, key_of(KeyKind::empty_pack, pack), ""));
+  if (record.blocks() == 0) TRY_STATUS(map_.write(key_of(KeyKind::empty_pack, pack), std::nullopt));
+  if (seems_empty) TRY_STATUS(map_.write(key_of(KeyKind::empty_pack, pack), ""));
   record.set_blocks(blocks);
-  return write_key(map_, key_of(KeyKind::pack, pack), record.SerializeAsString());
+  return map_.write(key_of(KeyKind::pack, pack), record.SerializeAsString());
 }
 
 // Stamps.
@@ -293,9 +291,9 @@ Status BlockIndex::put_stamp(const proto::Stamp& stamp) {
   const Bytes hash = cid.hash.bytes();
   TRY(proto::Block block, find(hash));
   block.set_has_stamps(true);
-  TRY_STATUS(write_key(map_, key_of(KeyKind::block, hash), block.SerializeAsString()));
-  TRY_STATUS(write_key(map_, key_of(KeyKind::stamp_of, hash + stamp.file()), ""));
-  return write_key(map_, key_of(KeyKind::stamp, stamp.file()), stamp.SerializeAsString());
+  TRY_STATUS(map_.write(key_of(KeyKind::block, hash), block.SerializeAsString()));
+  TRY_STATUS(map_.write(key_of(KeyKind::stamp_of, hash + stamp.file()), ""));
+  return map_.write(key_of(KeyKind::stamp, stamp.file()), stamp.SerializeAsString());
 }
 
 Result<proto::Stamp> BlockIndex::use_stamp(const proto::Stamp& wanted) {
@@ -314,8 +312,8 @@ Status BlockIndex::drop_stamps(BytesView hash) {
     proto::Stamp stamp;
     TRY_STATUS(read_record(map_, key_of(KeyKind::stamp, file), stamp));
     // The file may have another content by now.
-    if (stamp.cid().ends_with(hash)) TRY_STATUS(write_key(map_, key_of(KeyKind::stamp, file), std::nullopt));
-    TRY_STATUS(write_key(map_, key_of(KeyKind::stamp_of, Bytes(hash) + file), std::nullopt));
+    if (stamp.cid().ends_with(hash)) TRY_STATUS(map_.write(key_of(KeyKind::stamp, file), std::nullopt));
+    TRY_STATUS(map_.write(key_of(KeyKind::stamp_of, Bytes(hash) + file), std::nullopt));
   }
   return {};
 }

@@ -34,11 +34,6 @@ Result<bool> read_record(const OrderedMap& map, BytesView key, google::protobuf:
   return stored.has_value();
 }
 
-Status write_key(OrderedMap& map, Bytes key, std::optional<Bytes> value) {
-  const OrderedMap::Change change{.key = std::move(key), .value = std::move(value)};
-  return map.apply({&change, 1});
-}
-
 Result<Pairs> first_pairs(const OrderedMap& map, BytesView prefix, size_t max) {
   Pairs pairs;
   TRY_STATUS(map.scan(prefix, end_of(prefix), [&](BytesView key, BytesView value) {

@@ -38,8 +38,6 @@ Cid node_of(const Cid& cid);
 Status parse_record(BytesView bytes, google::protobuf::MessageLite& record);
 /// False if the key is absent. Errors: corrupt, io.
 Result<bool> read_record(const OrderedMap& map, BytesView key, google::protobuf::MessageLite& record);
-/// Without a value the key is removed.
-Status write_key(OrderedMap& map, Bytes key, std::optional<Bytes> value);
 
 using Pairs = std::vector<std::pair<Bytes, Bytes>>;
 /// The first `max` keys that begin with the prefix, without it.

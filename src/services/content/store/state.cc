@@ -27,7 +27,7 @@ Result<proto::Outcome> ContentState::take(const proto::Command& command) {
   now_us_ = command.now_us();
   proto::Outcome outcome;
   TRY_STATUS(take_kind(command, outcome));
-  TRY_STATUS(write_key(map_, key_of(KeyKind::totals), totals_.SerializeAsString()));
+  TRY_STATUS(map_.write(key_of(KeyKind::totals), totals_.SerializeAsString()));
   return outcome;
 }
 
@@ -72,13 +72,13 @@ Status ContentState::open(const proto::Write& write) {
     session.set_began_tick(totals_.tick());
     session.set_claims(write.claims());
     session.set_renewed_us(now_us_);
-    TRY_STATUS(write_key(map_, key_of(KeyKind::session, write.session()), session.SerializeAsString()));
+    TRY_STATUS(map_.write(key_of(KeyKind::session, write.session()), session.SerializeAsString()));
   }
   proto::Pack pack;
   pack.set_session(write.session());
   for (const uint64_t id : write.new_packs()) {
-    TRY_STATUS(write_key(map_, key_of(KeyKind::pack, id), pack.SerializeAsString()));
-    TRY_STATUS(write_key(map_, key_of(KeyKind::empty_pack, id), ""));
+    TRY_STATUS(map_.write(key_of(KeyKind::pack, id), pack.SerializeAsString()));
+    TRY_STATUS(map_.write(key_of(KeyKind::empty_pack, id), ""));
   }
   return {};
 }
@@ -103,7 +103,7 @@ Status ContentState::write(const proto::Write& write, proto::Outcome& outcome) {
   for (const proto::Stamp& stamp : write.stamps()) TRY_STATUS(index.put_stamp(stamp));
   if (write.has_update()) TRY_STATUS(update(write.update(), outcome));
   if (!write.closes() || !outcome.incomplete().empty() || outcome.is_conflict()) return {};
-  return write_key(map_, key_of(KeyKind::session, write.session()), std::nullopt);
+  return map_.write(key_of(KeyKind::session, write.session()), std::nullopt);
 }
 
 Status ContentState::renew(const proto::Command::Ids& sessions) {
@@ -111,7 +111,7 @@ Status ContentState::renew(const proto::Command::Ids& sessions) {
     proto::Session session;
     TRY(const bool is_open, read_record(map_, key_of(KeyKind::session, id), session));
     session.set_renewed_us(now_us_);
-    if (is_open) TRY_STATUS(write_key(map_, key_of(KeyKind::session, id), session.SerializeAsString()));
+    if (is_open) TRY_STATUS(map_.write(key_of(KeyKind::session, id), session.SerializeAsString()));
   }
   return {};
 }
@@ -135,7 +135,7 @@ Status ContentState::update(const proto::Update& update, proto::Outcome& outcome
     outcome.set_is_conflict(update.naming().replaces() != present.record() && !defects_.has(defect::overwrite_names));
     if (outcome.is_conflict()) return {};
     if (!exists) totals_.set_names(totals_.names() + 1);
-    TRY_STATUS(write_key(map_, key, update.naming().name().SerializeAsString()));
+    TRY_STATUS(map_.write(key, update.naming().name().SerializeAsString()));
   }
   for (const proto::Unpin& each : update.unpins()) TRY_STATUS(unpin(each));
   for (const proto::Pin& each : update.pins()) TRY_STATUS(pin(each));
@@ -152,7 +152,7 @@ Status ContentState::pin(const proto::Pin& wanted) {
     if (!wanted.name().empty()) pin.set_name(wanted.name());
     for (const Bytes& owner : wanted.owners())
       if (!has_owner(pin, owner)) pin.add_owners(owner);
-    return write_key(map_, key, pin.SerializeAsString());
+    return map_.write(key, pin.SerializeAsString());
   }
   pin = wanted;
   pin.set_pinned_us(now_us_);
@@ -161,7 +161,7 @@ Status ContentState::pin(const proto::Pin& wanted) {
     TRY_STATUS(blocks().hold(cid.hash));
   }
   totals_.set_pins(totals_.pins() + 1);
-  return write_key(map_, key, pin.SerializeAsString());
+  return map_.write(key, pin.SerializeAsString());
 }
 
 Status ContentState::check_unpin(const proto::Unpin& unpin) const {
@@ -183,7 +183,7 @@ Status ContentState::unpin(const proto::Unpin& unpin) {
   if (!unpin.name().empty() && unpin.name() != pin.name()) return {};
   if (!unpin.owner().empty() && pin.owners_size() > 1) {
     pin.mutable_owners()->erase(std::ranges::find(pin.owners(), unpin.owner()));
-    return write_key(map_, key, pin.SerializeAsString());
+    return map_.write(key, pin.SerializeAsString());
   }
   for (const Bytes& node : pin.nodes()) {
     TRY(const Cid cid, Cid::decode(node));
@@ -191,7 +191,7 @@ Status ContentState::unpin(const proto::Unpin& unpin) {
     TRY_STATUS(blocks().release(cid.hash, totals_.tick()));
   }
   totals_.set_pins(totals_.pins() - 1);
-  return write_key(map_, key, std::nullopt);
+  return map_.write(key, std::nullopt);
 }
 
 Status ContentState::set_key(const proto::Command::SetKey& wanted, proto::Outcome& outcome) {
@@ -201,10 +201,9 @@ Status ContentState::set_key(const proto::Command::SetKey& wanted, proto::Outcom
     TRY(const bool exists, read_record(map_, key, *outcome.mutable_key()));
     if (exists) return {};
   }
-  if (!wanted.removes().empty())
-    TRY_STATUS(write_key(map_, key_of(KeyKind::signing_key, wanted.removes()), std::nullopt));
+  if (!wanted.removes().empty()) TRY_STATUS(map_.write(key_of(KeyKind::signing_key, wanted.removes()), std::nullopt));
   *outcome.mutable_key() = wanted.key();
-  return stores ? write_key(map_, key, wanted.key().SerializeAsString()) : Status();
+  return stores ? map_.write(key, wanted.key().SerializeAsString()) : Status();
 }
 
 // Garbage.
@@ -229,7 +228,7 @@ Result<ContentState::Sessions> ContentState::survey_sessions() const {
 
 Result<ContentState::Sessions> ContentState::end_expired_sessions() {
   TRY(Sessions sessions, survey_sessions());
-  for (const Bytes& key : sessions.expired) TRY_STATUS(write_key(map_, key, std::nullopt));
+  for (const Bytes& key : sessions.expired) TRY_STATUS(map_.write(key, std::nullopt));
   return sessions;
 }
 
@@ -290,8 +289,8 @@ Status ContentState::find_unused_packs(proto::Answer& answer) const {
 
 Status ContentState::forget_packs(const proto::Command::Ids& packs) {
   for (const uint64_t id : packs.ids()) {
-    TRY_STATUS(write_key(map_, key_of(KeyKind::empty_pack, id), std::nullopt));
-    TRY_STATUS(write_key(map_, key_of(KeyKind::pack, id), std::nullopt));
+    TRY_STATUS(map_.write(key_of(KeyKind::empty_pack, id), std::nullopt));
+    TRY_STATUS(map_.write(key_of(KeyKind::pack, id), std::nullopt));
   }
   return {};
 }

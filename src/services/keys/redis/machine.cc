@@ -35,11 +35,6 @@ Status Machine::check_whole() const {
               "the keys are being restored; if that was interrupted, run asterism restore again with --replace");
 }
 
-Status Machine::write(Bytes key, std::optional<Bytes> value) {
-  const OrderedMap::Change change{std::move(key), std::move(value)};
-  return records_.apply({&change, 1});
-}
-
 Status Machine::commit(Keyspace& keys) {
   if (keys.head.version == head_.version) return {};
   TRY_STATUS(keys.draft.apply_to(records_));
@@ -68,7 +63,7 @@ Result<Bytes> Machine::take(BytesView command) {
   const std::optional<uint64_t> tidying = Keyspace::next_tidying_ms(head_);
   Result<Bytes> outcome = take_entry(entry);
   if (head_.version != version) {
-    TRY_STATUS(write(layout::head(), head_.encode()));
+    TRY_STATUS(records_.write(layout::head(), head_.encode()));
     room_.note_change();
   }
   if (entry.has_tidy() || Keyspace::next_tidying_ms(head_) != tidying) TRY_STATUS(schedule_tidying());
@@ -135,16 +130,16 @@ Result<Bytes> Machine::take_restore(const proto::Restore& restore) {
   const uint64_t old_version = mark ? ByteReader(layout::rest_in(*mark, 1)).u64_be() : head_.version;
   if (restore.step() == proto::Restore::BEGIN) {
     restoring_ = restore.token();
-    TRY_STATUS(write(layout::restoring(), layout::of('r', {restoring_, old_version})));
+    TRY_STATUS(records_.write(layout::restoring(), layout::of('r', {restoring_, old_version})));
     return Bytes();
   }
   if (restore.token() != restoring_) return fail(ErrorCode::already_exists, "another restore of the keys has begun");
   if (restore.step() == proto::Restore::CLEAR) return clear_some(restore.from());
   for (const proto::Pair& pair : restore.pairs())
-    if (pair.key() != layout::restoring()) TRY_STATUS(write(pair.key(), pair.value()));
+    if (pair.key() != layout::restoring()) TRY_STATUS(records_.write(pair.key(), pair.value()));
   if (restore.step() == proto::Restore::PUT) return Bytes();
 
-  TRY_STATUS(write(layout::restoring(), std::nullopt));
+  TRY_STATUS(records_.write(layout::restoring(), std::nullopt));
   TRY_STATUS(load());
   // WATCH and WAIT rely on versions that never fall.
   head_.version = std::max(head_.version, old_version);
@@ -152,7 +147,7 @@ Result<Bytes> Machine::take_restore(const proto::Restore& restore) {
   Keyspace keys(records_, head_, entry_ms());
   TRY_STATUS(keys.flush(channels_database));
   TRY_STATUS(commit(keys));
-  TRY_STATUS(write(layout::head(), head_.encode()));
+  TRY_STATUS(records_.write(layout::head(), head_.encode()));
   TRY_STATUS(schedule_tidying());
   notify(Keyspace::any_subject);
   notify(channels::subject);

@@ -38,7 +38,6 @@ class Machine final : public GroupMachine {
   Result<Bytes> clear_some(BytesView from);
   Status commit(Keyspace& keys);
   Status schedule_tidying();
-  Status write(Bytes key, std::optional<Bytes> value);
   Bytes answer_reads(const proto::Reads& reads) const;
   uint64_t entry_ms() const { return static_cast<uint64_t>(now().us / 1000); }
   uint64_t clock_ms() const { return static_cast<uint64_t>(clock_.wall_now().us / 1000); }

@@ -41,7 +41,9 @@ Status Draft::put(Bytes key, std::optional<Bytes> value) {
 }
 
 Status Draft::apply_to(OrderedMap& map) {
-  while (has_changes()) TRY_STATUS(map.apply(staged_.take_changes(changes_at_once)));
+  while (has_changes())
+    for (OrderedMap::Change& change : staged_.take_changes(changes_at_once))
+      TRY_STATUS(map.write(std::move(change.key), std::move(change.value)));
   return {};
 }
 

@@ -93,4 +93,11 @@ Status CachedMap::apply(std::span<const Change> changes) {
   return {};
 }
 
+Status CachedMap::write(Bytes key, std::optional<Bytes> value) {
+  cache_.keep(owner_, key, value);
+  Status written = map_.write(std::move(key), std::move(value));
+  if (!written) forget();
+  return written;
+}
+
 }  // namespace asterism::keys

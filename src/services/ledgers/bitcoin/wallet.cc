@@ -69,10 +69,7 @@ Bytes Wallet::key(char kind, uint32_t number) const {
   return key;
 }
 
-Status Wallet::put(Bytes key, Bytes value) {
-  const OrderedMap::Change change{std::move(key), std::move(value)};
-  return map_.apply({&change, 1});
-}
+Status Wallet::put(Bytes key, Bytes value) { return map_.write(std::move(key), std::move(value)); }
 
 void Wallet::create(Random& random, Keys keys) {
   Bytes source;

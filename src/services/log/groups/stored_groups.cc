@@ -295,8 +295,7 @@ Status StoredGroups::resize(Sizes before, Sizes after) {
 }
 
 Status StoredGroups::write(Bytes key, std::optional<Bytes> value) {
-  const OrderedMap::Change change{std::move(key), std::move(value)};
-  return map_.apply(std::span(&change, 1));
+  return map_.write(std::move(key), std::move(value));
 }
 
 // Reads.

@@ -79,8 +79,7 @@ Status TransactionTable::store(Transaction& transaction, int64_t due_ms) {
 }
 
 Status TransactionTable::write(Bytes key, std::optional<Bytes> value) {
-  const OrderedMap::Change change{std::move(key), std::move(value)};
-  return map().apply(std::span(&change, 1));
+  return map().write(std::move(key), std::move(value));
 }
 
 Result<std::optional<Bytes>> TransactionTable::answer(BytesView bytes) const {

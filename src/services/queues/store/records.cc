@@ -220,15 +220,9 @@ Result<Bytes> Records::get_existing(BytesView at) const {
   return std::move(*stored);
 }
 
-Status Records::put(Bytes at, Bytes value) {
-  const OrderedMap::Change change{.key = std::move(at), .value = std::move(value)};
-  return map_.apply({&change, 1});
-}
+Status Records::put(Bytes at, Bytes value) { return map_.write(std::move(at), std::move(value)); }
 
-Status Records::erase(Bytes at) {
-  const OrderedMap::Change change{.key = std::move(at), .value = std::nullopt};
-  return map_.apply({&change, 1});
-}
+Status Records::erase(Bytes at) { return map_.write(std::move(at), std::nullopt); }
 
 Status Records::scan(const Bytes& prefix, BytesView from, const OrderedMap::Visit& visit) const {
   Bytes end = prefix;

@@ -20,7 +20,7 @@ Result<Bytes> FlowMachine::take(BytesView bytes) {
   proto::Command command;
   TRY_STATUS(group_set::parse(bytes, command));
   TRY_STATUS(take_command(command));
-  TRY_STATUS(group_set::write_key(map(), layout::head(), head_.SerializeAsString()));
+  TRY_STATUS(map().write(layout::head(), head_.SerializeAsString()));
   changed_();
   return Bytes();
 }
@@ -58,7 +58,7 @@ Status FlowMachine::apply_changes(BytesView list) {
 
 Status FlowMachine::drop_staged() {
   for (uint32_t part = 0; part < head_.staged_parts(); ++part)
-    TRY_STATUS(group_set::write_key(map(), layout::part(part), std::nullopt));
+    TRY_STATUS(map().write(layout::part(part), std::nullopt));
   head_.set_staged_parts(0);
   return {};
 }
@@ -87,7 +87,7 @@ Status FlowMachine::take_stage(const proto::Command::Stage& stage) {
   }
   if (stage.attempt() != head_.attempt() || stage.part() != head_.staged_parts()) return has_moved_on();
   head_.set_staged_parts(stage.part() + 1);
-  return group_set::write_key(map(), layout::part(stage.part()), stage.changes());
+  return map().write(layout::part(stage.part()), stage.changes());
 }
 
 Status FlowMachine::apply_part() {
@@ -101,7 +101,7 @@ Status FlowMachine::apply_part() {
     head_.set_is_applying(false);
     head_.set_staged_parts(0);
   }
-  return group_set::write_key(map(), key, std::nullopt);
+  return map().write(key, std::nullopt);
 }
 
 Status FlowMachine::take_sent(const proto::Command::Sent& sent) {
@@ -109,8 +109,8 @@ Status FlowMachine::take_sent(const proto::Command::Sent& sent) {
   TRY(const bool exists, group_set::read_record(map(), layout::sink(sent.store()), before));
   if (!exists || before.revision() + 1 != sent.state().revision()) return has_moved_on();
   if (sent.state().next_entry() != before.next_entry())
-    TRY_STATUS(group_set::write_key(map(), layout::outgoing(sent.store(), before.next_entry()), std::nullopt));
-  return group_set::write_key(map(), layout::sink(sent.store()), sent.state().SerializeAsString());
+    TRY_STATUS(map().write(layout::outgoing(sent.store(), before.next_entry()), std::nullopt));
+  return map().write(layout::sink(sent.store()), sent.state().SerializeAsString());
 }
 
 }  // namespace asterism::streams
