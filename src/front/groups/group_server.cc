@@ -95,6 +95,12 @@ Task<Result<Bytes>> Server::serve_read(const Request& request) {
   if (machine(request.group()) != leader) co_return fail(ErrorCode::not_leader, "its replica has ended");
   Reply reply;
   reply.set_index(leader->stored_.applied().value);
+  if (request.position().with_outbox()) {
+    Status listed;
+    const auto list = [&] { listed = leader->outbox_.list_waiting(reply); };
+    CO_TRY_STATUS(co_await member_.local_groups.read(leader->context_.id, std::ref(list)));
+    CO_TRY_STATUS(listed);
+  }
   if (request.kind_case() == Request::kPosition) co_return reply.SerializeAsString();
   Result<std::optional<Bytes>> answer;
   const auto read = [&] {

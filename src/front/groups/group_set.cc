@@ -9,7 +9,7 @@ namespace asterism {
 
 namespace {
 
-constexpr Duration first_query_time = 1s;
+constexpr Duration first_query_time = 1s, outbox_poll = 10ms;
 
 Task<Result<Bytes>> receive_outcome(std::unique_ptr<OneShot<Bytes>> outcome) { co_return co_await outcome->receive(); }
 
@@ -106,6 +106,26 @@ Task<Result<std::optional<Bytes>>> GroupSet::wait(uint32_t group, Bytes question
     if (!answer && parts_->member.ports.executor.now() >= deadline) co_return std::nullopt;
   }
   co_return answer;
+}
+
+Task<Status> GroupSet::await_hand_overs(uint32_t group, std::function<bool(uint32_t)> is_awaited, Instant deadline) {
+  CO_TRY_STATUS(check(group, "a question", {}));
+  group_set::Request request;
+  request.set_group(group);
+  request.mutable_position()->set_with_outbox(true);
+  CO_TRY(group_set::Reply reply, co_await parts_->caller.call(request, deadline));
+  std::map<uint32_t, uint64_t> last_by_target;
+  for (const group_set::Waiting& each : reply.outbox()) last_by_target[each.target()] = each.lane().added();
+  const auto is_pending = [&](const group_set::Waiting& each) {
+    return each.lane().delivered() < last_by_target[each.target()] && is_awaited(each.target());
+  };
+  while (std::ranges::any_of(reply.outbox(), is_pending)) {
+    co_await sleep_for(outbox_poll);
+    if (parts_->member.ports.executor.now() >= deadline)
+      co_return fail(ErrorCode::timeout, "commands of group {} still wait for other groups", group);
+    CO_TRY(reply, co_await parts_->caller.call(request, deadline));
+  }
+  co_return Status();
 }
 
 Task<std::vector<std::string>> GroupSet::verify(Instant deadline) {

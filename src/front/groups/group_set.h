@@ -80,6 +80,9 @@ class GroupSet {
   /// replied. The first query has a second at least, so a deadline of now means to ask once.
   Task<Result<std::optional<Bytes>>> wait(uint32_t group, Bytes question, std::vector<Bytes> subjects,
                                           Instant deadline);
+  /// Waits until the commands that the group has handed over before this call have taken effect in their targets, as
+  /// far as `is_awaited` chooses these. Errors: invalid_argument, unsupported, timeout.
+  Task<Status> await_hand_overs(uint32_t group, std::function<bool(uint32_t target)> is_awaited, Instant deadline);
   /// The differences between the replicas of each group, in words.
   Task<std::vector<std::string>> verify(Instant deadline);
 

@@ -31,6 +31,15 @@ Status StoredOutbox::add(uint32_t target, BytesView command, uint64_t bytes_max)
   return map_.write(std::move(lane_key), lane.SerializeAsString());
 }
 
+Status StoredOutbox::list_waiting(Reply& reply) const {
+  for (const uint32_t target : targets_) {
+    Waiting& waiting = *reply.add_outbox();
+    waiting.set_target(target);
+    TRY_STATUS(read_record(map_, make_key(KeyKind::lane, {target}), *waiting.mutable_lane()));
+  }
+  return {};
+}
+
 Status StoredOutbox::read(uint32_t target, Delivery& delivery) const {
   Lane lane;
   TRY_STATUS(read_record(map_, make_key(KeyKind::lane, {target}), lane));

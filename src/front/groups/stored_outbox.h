@@ -9,6 +9,7 @@
 namespace asterism::group_set {
 
 class Delivery;
+class Reply;
 
 /// Groups are named by their numbers. The commands from one group to another have sequence numbers from 1. Errors of
 /// all functions: corrupt, io.
@@ -27,6 +28,8 @@ class StoredOutbox {
   Status add(uint32_t target, BytesView command, uint64_t bytes_max);
   /// Those for which commands wait.
   const std::set<uint32_t>& targets() const { return targets_; }
+  /// Fills in the reply's `outbox`.
+  Status list_waiting(Reply& reply) const;
   /// Fills in the first commands that wait for the target, as many as one entry takes.
   Status read(uint32_t target, Delivery& delivery) const;
   /// Removes the commands up to this sequence number.
