@@ -351,6 +351,28 @@ TEST(GroupSet, TheGroupOfANodeWorksWithoutTheOthersAndHandsOverLater) {
   EXPECT_EQ(cluster.finish(cluster.start_waiting(0, 0, "alone")).value(), "alone");
 }
 
+TEST(GroupSet, ACallerAwaitsTheHandOversToChosenTargets) {
+  Shape shape;
+  shape.set.has_node_groups = true;
+  Cluster cluster(shape);
+  const uint32_t target = cluster.set(0).group_on(NodeId{2});
+  const auto await = [&](bool is_awaited, Duration limit) {
+    const auto chooses = [is_awaited](uint32_t) { return is_awaited; };
+    return cluster.start(0, cluster.set(0).await_hand_overs(0, chooses, cluster.in(0, limit)));
+  };
+  ASSERT_TRUE(cluster.tell(0, target, "say first"));
+  cluster.prepare(0);
+  cluster.machine(1).crash(sim::Crash::kill);
+  ASSERT_TRUE(cluster.tell(0, 0, fmt::format("pass {} say passed", target)));
+  EXPECT_TRUE(cluster.finish(await(false, 5s)));
+  EXPECT_EQ(cluster.finish(await(true, 5s)).error().code, ErrorCode::timeout);
+
+  const auto awaited = await(true, 60s);
+  cluster.machine(1).start();
+  ASSERT_TRUE(cluster.finish(awaited));
+  EXPECT_EQ(cluster.node(1).journal(target)->words, (Words{"first", "passed"}));
+}
+
 TEST(GroupSet, VerifyFindsAReplicaThatDiffers) {
   Cluster cluster;
   cluster.prepare(1);

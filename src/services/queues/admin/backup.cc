@@ -27,13 +27,16 @@ std::string words_for(const proto::QueueName& queue) { return "queue " + item_of
 /// For RestoreOrder::put_to_rest. No virtual host has a zero byte in its name.
 std::string resting_name(const proto::QueueName& queue) { return queue.vhost() + '\0' + queue.name(); }
 
+bool has_dead_letters(const proto::Policy& policy) {
+  return policy.has_dead_letter_exchange() || !policy.redrive_queue().empty();
+}
+
 /// A queue is saved before those that get its dead letters, so that none moves into a queue that is already saved.
 auto place_in_backup(const proto::QueueInfo& queue) {
   const proto::Policy& policy = queue.definition().policy();
-  const bool has_dead_letters = policy.has_dead_letter_exchange();
-  const bool delays = has_dead_letters && policy.has_message_ttl_ms();
+  const bool delays = policy.has_dead_letter_exchange() && policy.has_message_ttl_ms();
   const proto::QueueName& name = queue.definition().queue();
-  return std::tuple(!delays, !has_dead_letters, BytesView(name.vhost()), BytesView(name.name()));
+  return std::tuple(!delays, !has_dead_letters(policy), BytesView(name.vhost()), BytesView(name.name()));
 }
 
 /// The messages that an interrupted restore has left in a queue, in 8 bytes and a bit each.
@@ -105,7 +108,10 @@ Task<Status> QueueBackup::save_queue(proto::Definition definition, BackupWriter&
   const proto::QueueName name = definition.queue();
   definition.mutable_queue()->clear_id();
   CO_TRY_STATUS(co_await out.add(item_of(name), definition.SerializeAsString()));
-  co_return co_await browse(name, [&](BytesView message) { return out.add({}, message); });
+  CO_TRY_STATUS(co_await browse(name, [&](BytesView message) { return out.add({}, message); }));
+  if (!has_dead_letters(definition.policy())) co_return Status();
+  // A dead letter in the group's outbox is in neither queue.
+  co_return co_await broker_.groups.await_dead_letters(broker_.groups.group_of(name));
 }
 
 /// The messages that have arrived before it began, so that it ends while publishers go on.

@@ -1,9 +1,12 @@
 #include "services/queues/broker/groups.h"
 
+#include "engine/base/work.h"
 #include "services/queues/limits.h"
 #include "services/queues/routing/topology.h"
 
 namespace asterism::queues {
+
+constexpr size_t copied_bytes_per_work = 128;
 
 class QueueGroups::Machine final : public GroupMachine, Queues::Effects {
  public:
@@ -17,6 +20,7 @@ class QueueGroups::Machine final : public GroupMachine, Queues::Effects {
  private:
   Result<Bytes> take(BytesView bytes) override {
     TRY(const auto command, parsed<proto::Command>(bytes));
+    spend_work(bytes.size() / copied_bytes_per_work);
     TRY(const proto::Outcome outcome, queues.take(command));
     return outcome.SerializeAsString();
   }
@@ -139,6 +143,8 @@ Task<Result<proto::Outcome>> QueueGroups::propose(uint32_t group, const proto::C
 Task<Result<proto::Outcome>> QueueGroups::propose(proto::Command command) {
   const uint32_t group = group_of(command.queue());
   Task<Result<proto::Outcome>> proposed = propose(group, command);
+  // Only a queue without an id can be elsewhere, so no other command is needed again.
+  if (command.queue().id() != 0) return proposed;
   return follow(std::move(proposed), group, std::move(command));
 }
 
@@ -147,7 +153,7 @@ Task<Result<proto::Outcome>> QueueGroups::follow(Task<Result<proto::Outcome>> pr
                                                  proto::Command command) {
   Result<proto::Outcome> outcome = co_await std::move(proposed);
   const bool is_missing = outcome ? outcome->missing() : outcome.error().code == ErrorCode::not_found;
-  if (!is_missing || command.queue().id() != 0) co_return outcome;
+  if (!is_missing) co_return outcome;
   CO_TRY(const uint32_t now, co_await locate(command.queue()));
   if (now == group) co_return outcome;
   co_return co_await propose(now, command);
@@ -158,6 +164,11 @@ Task<Result<proto::Answer>> QueueGroups::ask(uint32_t group, proto::Question que
   const Instant until = deadline.value_or(member_.ports.executor.now() + request_limit);
   CO_TRY(const auto answer, co_await set_.query(group, question.SerializeAsString(), until));
   co_return parsed<proto::Answer>(answer ? BytesView(*answer) : "");
+}
+
+Task<Status> QueueGroups::await_dead_letters(uint32_t group) {
+  const auto is_up = [this](uint32_t target) { return check_home(target).has_value(); };
+  return set_.await_hand_overs(group, is_up, member_.ports.executor.now() + request_limit);
 }
 
 Task<Result<proto::QueueInfo>> QueueGroups::describe(proto::QueueName queue) {

@@ -53,6 +53,9 @@ class QueueGroups {
   /// For questions that may have no answer yet. None if there is still none at the deadline.
   Task<Result<std::optional<proto::Answer>>> wait(uint32_t group, proto::Question question, Bytes subject,
                                                   std::optional<Instant> deadline = {});
+  /// Waits until the dead letters that have left the group's queues are in their targets, but for those whose node is
+  /// down. Errors: unsupported, timeout.
+  Task<Status> await_dead_letters(uint32_t group);
   Task<std::vector<std::string>> verify(Instant deadline) { return set_.verify(deadline); }
 
  private:
