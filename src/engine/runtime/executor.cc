@@ -6,8 +6,10 @@
 
 namespace asterism {
 
-/// Work that has yielded may take a millisecond each time, and new requests are seen only between two run()s.
-constexpr Duration yielded_turns_time_most = 10ms;
+/// New requests and timers are seen only between two run()s, so one ends after this time.
+constexpr Duration run_time_most = 10ms;
+/// The clock is read after so many steps, and after each one that has yielded before.
+constexpr size_t steps_between_clock_reads = 8;
 
 void Ready::unqueue() {
   if (next_ == nullptr) return;
@@ -110,7 +112,8 @@ size_t Executor::run(size_t most) {
     Line& line = next_line();
     steps += &line == &behind_ ? steps_of_a_turn : 1;
     run_first(line);
-    if (&line == &behind_ && clock_.now() - began >= yielded_turns_time_most) break;
+    const bool reads_clock = &line == &behind_ || steps % steps_between_clock_reads == 0;
+    if (reads_clock && clock_.now() - began >= run_time_most) break;
   }
   if (looked || has_long()) ran += run_last();
   if (may_have_long_) ran += run_long();

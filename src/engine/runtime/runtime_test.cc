@@ -211,6 +211,35 @@ TEST_F(RuntimeTest, WhatIsPostedLastWaitsForOneLookAtWhatIsNew) {
   EXPECT_EQ(order, (std::vector<std::string>{"news", "answers", "behind"}));
 }
 
+TEST_F(RuntimeTest, AccountsTakeTurnsAtLongWork) {
+  std::string order;
+  const auto work = [](std::string& out, char name) -> Task<void> {
+    for (int slice = 0; slice < 3; ++slice) {
+      co_await long_turn();
+      out += name;
+    }
+  };
+  for (const char name : {'a', 'b', 'c', 'X'}) {
+    const ChargedTo service(executor.meter(), name == 'X' ? 2 : 1);
+    group.spawn(work(order, name));
+  }
+  while (!executor.idle()) run();
+  EXPECT_EQ(order, "aXbXcXabcabc");
+}
+
+TEST_F(RuntimeTest, SlowStepsEndARunEarly) {
+  const auto slow = [](Instant& now) -> Task<void> {
+    now = now + 2ms;
+    co_return;
+  };
+  for (int task = 0; task < 100; ++task) group.spawn(slow(clock.at));
+  const Instant began = clock.at;
+  executor.run(256);
+  EXPECT_LE(clock.at - began, 20ms);
+  while (!executor.idle()) run();
+  EXPECT_EQ(clock.at - began, 200ms);
+}
+
 TEST_F(RuntimeTest, EachRunEndsWithOneLongTurn) {
   std::vector<std::string> order;
   group.spawn([](std::vector<std::string>& out) -> Task<void> {
