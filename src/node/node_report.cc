@@ -5,6 +5,8 @@
 
 #include <algorithm>
 
+#include "engine/base/memory_allowance.h"
+
 namespace asterism {
 
 boost::json::object Node::Parts::load_object() {
@@ -53,6 +55,8 @@ void Node::report(MetricsPage& page) const {
                  parts.tuning.environment->processor_time());
     if (auto bytes = parts.tuning.environment->resident_bytes())
       page.gauge("asterism_resident_memory_bytes", "Physical memory of the process.", static_cast<double>(*bytes));
+    page.gauge("asterism_memory_allowance_ratio", "The part of their sizes that caches and buffers may use.",
+               static_cast<double>(memory_allowance) / whole_memory_allowance);
     page.gauge("asterism_large_requests_waiting", "Large requests that wait for their turn.",
                static_cast<double>(parts.large_requests.waiting()));
   }

@@ -6,6 +6,7 @@
 
 #include "engine/cluster/defects.h"
 #include "engine/runtime/io.h"
+#include "node/memory_governor.h"
 
 namespace asterism {
 
@@ -220,10 +221,12 @@ std::optional<Error> Node::Parts::find_failure() const {
 
 Task<void> Node::Parts::watch_for_failure() {
   constexpr Duration look_every = 100ms;
+  MemoryGovernor governor(tuning.environment, tuning.memory_bytes);
   while (!(failure = find_failure())) {
     const Instant due = ports.executor.now() + look_every;
     co_await sleep_for(look_every);
     loop_lag.record(ports.executor.now() - due);
+    governor.adjust();  // here, so that an idle node has no further timer
   }
   if (failure->code == ErrorCode::no_space) co_await wait_for_room();
   // The next start must not come upon the same file again.

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "engine/base/assert.h"
+#include "engine/base/memory_allowance.h"
 #include "engine/group/defects.h"
 #include "engine/raft/host_group.h"
 
@@ -433,7 +434,7 @@ void Host::maybe_snapshot(Group& group) {
   const uint64_t last_size = log.snapshot_data() ? log.snapshot_data()->size() : 0;
   uint64_t most = std::max(options_.snapshot_after_bytes, last_size);
   if (group.machine.kept_log())
-    most = std::max(options_.entry_bytes_most / std::max<size_t>(awake_.size(), 2), least_entry_bytes);
+    most = std::max(allowed_bytes(options_.entry_bytes_most) / std::max<size_t>(awake_.size(), 2), least_entry_bytes);
   bool is_copied = false;
   for (auto& [node, copying] : group.copying) {
     if (copying.asked + copying_limit < executor_.now()) copying.copy.reset();

@@ -18,6 +18,7 @@ KeyValueStore::Iterator& KeyValueStore::Iterator::operator=(Iterator&&) noexcept
 KeyValueStore::Iterator::~Iterator() = default;
 
 KeyValueStore::Iterator KeyValueStore::iterate(Bounds bounds) const {
+  engine_->follow_allowance();
   auto state = std::make_unique<Iterator::State>();
   state->engine = engine_;
   state->lower = std::move(bounds.lower);

@@ -1,6 +1,8 @@
 #include "engine/storage/key_value_store.h"
 
+#include <rocksdb/cache.h>
 #include <rocksdb/convenience.h>
+#include <rocksdb/table.h>
 
 #include <algorithm>
 
@@ -11,6 +13,17 @@ namespace asterism {
 
 /// What an entry takes in a memtable beside its key and value: its place in the tree and its sequence number.
 constexpr uint64_t entry_overhead_bytes = 48;
+constexpr size_t large_batch_bytes = 2 << 20;
+
+/// Leaves room for small records behind the value, each of which could otherwise cause a copy of it.
+static void reserve_for_large_value(rocksdb::WriteBatch& writes, size_t value_bytes) {
+  const size_t needed = writes.GetDataSize() + value_bytes + large_batch_bytes;
+  if (writes.Data().capacity() >= needed) return;
+  std::string larger;
+  larger.reserve(needed + writes.GetDataSize());
+  larger.append(writes.Data());
+  writes = rocksdb::WriteBatch(std::move(larger));
+}
 
 KeyValueStore::Engine::~Engine() {
   if (database) rocksdb::CancelAllBackgroundWork(database.get(), true);
@@ -99,6 +112,7 @@ KeyValueStore::Batch::~Batch() = default;
 void KeyValueStore::Batch::put(BytesView key, BytesView value) {
   changes_->reserved |= key >= reserved_keys;
   changes_->prefixes.push_back(prefix_of(key));
+  if (value.size() > large_batch_bytes) reserve_for_large_value(changes_->writes, value.size());
   changes_->writes.Put(slice(key), slice(value));
 }
 
@@ -112,6 +126,7 @@ void KeyValueStore::Batch::merge(BytesView key, BytesView operand) {
   changes_->reserved |= key >= reserved_keys;
   changes_->merges = true;
   changes_->prefixes.push_back(prefix_of(key));
+  if (operand.size() > large_batch_bytes) reserve_for_large_value(changes_->writes, operand.size());
   changes_->writes.Merge(slice(key), slice(operand));
 }
 
@@ -122,6 +137,8 @@ void KeyValueStore::Batch::remove_range(BytesView from, BytesView to) {
 }
 
 void KeyValueStore::Batch::clear() {
+  // A batch that is used again would keep the memory of its largest write for ever.
+  if (bytes() > large_batch_bytes) changes_ = std::make_unique<Changes>();
   changes_->writes.Clear();
   changes_->prefixes.clear();
   changes_->reserved = changes_->merges = false;
@@ -151,6 +168,7 @@ Status KeyValueStore::apply(Batch& batch) {
   const uint64_t memtables = engine_->active_bytes + engine_->sealed_bytes;
   if (engine_->options.refuses && memtables > engine_->options.memtable_bytes * 5 / 2 + engine_->lent_bytes)
     return fail(ErrorCode::overloaded, "{} bytes wait for a flush of store {}", memtables, engine_->options.path);
+  engine_->follow_allowance();
   engine_->share.prefetch(changes.prefixes);
   rocksdb::WriteOptions write;
   write.disableWAL = true;
@@ -159,6 +177,17 @@ Status KeyValueStore::apply(Batch& batch) {
   engine_->count_applied(changes.writes);
   batch.clear();
   return {};
+}
+
+/// Memtables and block caches keep half of their size: with less, flushes and reads of filters would dominate.
+static uint64_t allowed_store_bytes(uint64_t configured_bytes) {
+  return std::max(allowed_bytes(configured_bytes), configured_bytes / 2);
+}
+
+void KeyValueStore::Engine::resize_cache() {
+  cache_allowance = memory_allowance;
+  const auto* table = rocksdb_options.table_factory->GetOptions<rocksdb::BlockBasedTableOptions>();
+  table->block_cache->SetCapacity(allowed_store_bytes(options.block_cache_bytes));
 }
 
 void KeyValueStore::Engine::count_applied(const rocksdb::WriteBatch& writes) {
@@ -183,6 +212,7 @@ static rocksdb::ReadOptions point_read() {
 
 Result<std::optional<Bytes>> KeyValueStore::get(BytesView key) const {
   if (key >= reserved_keys) return std::nullopt;
+  engine_->follow_allowance();
   std::string value;
   const auto status = engine_->database->Get(point_read(), slice(key), &value);
   if (status.IsNotFound()) return std::nullopt;
@@ -281,7 +311,7 @@ uint64_t KeyValueStore::file_bytes_between(BytesView from, BytesView to) const {
 }
 
 bool KeyValueStore::should_flush() const {
-  return engine_->active_bytes > engine_->options.memtable_bytes + engine_->lent_bytes;
+  return engine_->active_bytes > allowed_store_bytes(engine_->options.memtable_bytes) + engine_->lent_bytes;
 }
 
 void KeyValueStore::lend(uint64_t bytes) { engine_->lent_bytes = std::min(bytes, engine_->options.memtable_bytes); }

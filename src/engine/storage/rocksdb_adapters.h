@@ -7,6 +7,7 @@
 #include <rocksdb/merge_operator.h>
 #include <rocksdb/write_batch.h>
 
+#include "engine/base/memory_allowance.h"
 #include "engine/storage/key_value_store.h"
 #include "engine/storage/memtable.h"
 
@@ -50,9 +51,14 @@ struct KeyValueStore::Engine {
   // of memory, as chance fills them.
   uint64_t active_bytes = 0, sealed_bytes = 0;
   uint64_t lent_bytes = 0;
+  uint32_t cache_allowance = whole_memory_allowance;  // by which the block cache has its size
 
   ~Engine();
   Status open(Purpose purpose);
+  void follow_allowance() {
+    if (cache_allowance != memory_allowance) resize_cache();
+  }
+  void resize_cache();
   void count_applied(const rocksdb::WriteBatch& writes);
   /// The status of a read; remembers damage.
   Status read_status(const rocksdb::Status& status);

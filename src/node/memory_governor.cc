@@ -1,0 +1,28 @@
+#include "node/memory_governor.h"
+
+#include <algorithm>
+
+namespace asterism {
+
+uint32_t next_memory_allowance(uint32_t allowance, uint64_t resident_bytes, uint64_t budget_bytes) {
+  // The program's own pages would otherwise keep the caches of a small budget empty.
+  constexpr uint64_t program_bytes = 24 << 20;
+  const uint64_t high_bytes = budget_bytes / 4 * 3 + program_bytes;
+  const uint64_t low_bytes = high_bytes - budget_bytes / 8;
+  if (resident_bytes > high_bytes) return std::max(allowance * 3 / 4, least_memory_allowance);
+  if (resident_bytes < low_bytes) return std::min(allowance + 1, whole_memory_allowance);
+  return allowance;
+}
+
+void MemoryGovernor::adjust() {
+  constexpr Duration work_least = 5ms;
+  if (environment_ == nullptr) return;
+  const Duration processor_time = environment_->processor_time();
+  // An idle node allocates nothing, and measuring would be much of its work.
+  if (processor_time - processor_time_ < work_least) return;
+  processor_time_ = processor_time;
+  if (const std::optional<uint64_t> resident = environment_->resident_bytes())
+    memory_allowance = next_memory_allowance(memory_allowance, *resident, budget_bytes_);
+}
+
+}  // namespace asterism
