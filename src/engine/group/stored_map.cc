@@ -51,7 +51,9 @@ Result<std::optional<Bytes>> StoredMap::get(BytesView wanted) const {
   if (is_half_applied_) return half_applied();
   spend_work(get_work);
   if (const auto changed = changes_.find(wanted); changed != changes_.end()) return changed->second;
-  return store_.map().get(key(generation_, entry_kind, wanted));
+  Result<std::optional<Bytes>> value = store_.map().get(key(generation_, entry_kind, wanted));
+  if (value && *value) spend_work((*value)->size() / bytes_per_work);
+  return value;
 }
 
 /// Lets an iterator that has paused go on. Says whether it had.
@@ -204,6 +206,8 @@ bool StoredMap::write_parts() {
       add_change(batch, changed, value);
       work += change_work + (changed.size() + (value ? value->size() : 0)) / bytes_per_work;
     }
+    // The memtable copies a large value once more.
+    if (work > slice_work) spend_work(work);
     write_batch(batch);
     spend_work(work);
   }

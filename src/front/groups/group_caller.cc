@@ -20,6 +20,7 @@ Task<Result<ShardId>> Caller::find_group(uint32_t number, Instant deadline) {
 Task<Result<Bytes>> Caller::call_in_turn(NodeId node, BytesView request, Instant deadline) {
   Semaphore& turns = turns_.try_emplace(node, calls_max).first->second;
   const Semaphore::Permit turn = co_await turns.acquire();
+  if (request.size() > large_message_bytes) co_await long_turn();
   co_return co_await member_.rpc.call(node, method_, Bytes(request), deadline);
 }
 
@@ -33,9 +34,12 @@ Task<Result<Reply>> Caller::call(Request request, Instant deadline) {
     if (!is_held) return client.while_it_leads(id, node, call_in_turn(node, payload, deadline), deadline);
     return member_.rpc.call(node, method_, payload, std::min(deadline, executor.now() + GroupClient::attempt_limit));
   };
-  CO_TRY(const Bytes answer, co_await client.call_leader(id, std::ref(attempt), deadline));
+  CO_TRY(Bytes answer, co_await client.call_leader(id, std::ref(attempt), deadline));
+  const bool is_large = answer.size() > large_message_bytes;
+  if (is_large) co_await long_turn();
   Reply reply;
-  CO_TRY_STATUS(parse(answer, reply));
+  CO_TRY_STATUS(parse(std::exchange(answer, {}), reply));
+  if (is_large) co_await long_turn();
   co_return reply;
 }
 

@@ -5,6 +5,9 @@
 
 namespace asterism::group_set {
 
+/// Each copy of a larger message takes milliseconds, so the loop is given up between two copies.
+inline constexpr size_t large_message_bytes = 2 << 20;
+
 /// Used by one core.
 class Caller {
  public:

@@ -9,8 +9,21 @@ constexpr Duration errand_again_after = 100ms, store_poll = 10ms;
 constexpr Duration errand_limit = 2 * GroupClient::attempt_limit;
 /// A step of the wall clock delays a timer by this at most.
 constexpr Duration timer_sleep_max = 10s;
+constexpr size_t stamp_bytes_max = 16;
+
+static Bytes with_room(BytesView bytes, size_t room) {
+  Bytes copy;
+  copy.reserve(bytes.size() + room);
+  copy.append(bytes);
+  return copy;
+}
 
 Task<Result<Bytes>> commit_entry(Member& member, ShardId group, Bytes entry, Instant deadline) {
+  // The log keeps the entry in memory, and appending the stamp would double its capacity.
+  const bool is_large = entry.size() > large_message_bytes;
+  if (is_large) co_await long_turn();
+  entry = with_room(entry, stamp_bytes_max);
+  if (is_large) co_await long_turn();
   // A refused entry would be sent again, over links that may be the reason for the refusal.
   while (member.local_groups.must_wait(group, entry.size())) {
     if (member.ports.executor.now() >= deadline)

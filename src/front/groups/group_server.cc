@@ -64,6 +64,7 @@ Result<std::shared_ptr<GroupMachine>> Server::led(uint32_t number) const {
 }
 
 Task<Result<Bytes>> Server::serve(RpcRequest call) {
+  if (call.payload.size() > large_message_bytes) co_await long_turn();
   Request request;
   CO_TRY_STATUS(parse(std::exchange(call.payload, {}), request));
   switch (request.kind_case()) {
@@ -108,8 +109,10 @@ Task<Result<Bytes>> Server::serve_read(const Request& request) {
     answer = leader->answer(request.question());
   };
   CO_TRY_STATUS(co_await member_.local_groups.read(leader->context_.id, std::ref(read)));
-  if (answer && *answer)
+  if (answer && *answer) {
+    if ((*answer)->size() > large_message_bytes) co_await long_turn();
     if (Status fits = check_size("the answer", **answer); !fits) answer = fail(fits.error());
+  }
   if (!answer)
     add_outcome(reply, fail(answer.error()));
   else if (*answer)

@@ -49,8 +49,7 @@ Task<Result<Reply>> ClientSession::send(std::vector<Command>& commands) {
     position.mutable_position();
     CO_TRY_STATUS(co_await call(std::move(position), deadline));
   }
-  // Each encoding of a large command holds the loop for milliseconds.
-  const bool is_large = commands.back().bytes.size() > entry_bytes_wanted;
+  const bool is_large = commands.back().bytes.size() > large_message_bytes;
   if (is_large) co_await long_turn();
   Request request;
   {
