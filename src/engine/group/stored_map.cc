@@ -17,7 +17,7 @@ constexpr uint64_t tombstones_at_once = 256;
 /// Changes that take more slices are committed in parts.
 constexpr uint64_t slices_committed_at_once = 8;
 /// A group may write so much during a flush that lags.
-constexpr uint64_t light_writer_bytes_max = 64 << 10;
+constexpr uint64_t light_writer_bytes_max = 128 << 10;
 
 std::unexpected<Error> half_applied() { return fail(ErrorCode::unavailable, "the group is applying a long command"); }
 

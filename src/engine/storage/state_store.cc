@@ -36,10 +36,16 @@ bool StateStore::begin_parts() {
   SuspendableWork* const work = thread_work.suspendable;
   if (work == nullptr) return false;
   const Instant until = tasks_.executor().now() + parts_patience;
-  while (has_parts_ || writers_ > 0)
-    if (tasks_.executor().now() >= until || !work->wait()) return false;
-  has_parts_ = true;
-  return true;
+  const auto is_busy = [this] { return has_parts_ || writers_ > 0; };
+  bool is_wanted = true;
+  ++awaiting_parts_;
+  while (is_wanted && is_busy()) is_wanted = tasks_.executor().now() < until && work->wait();
+  --awaiting_parts_;
+  if (is_wanted)
+    has_parts_ = true;
+  else
+    parts_ended_.wake_all();
+  return is_wanted;
 }
 
 void StateStore::end_parts() {
@@ -103,6 +109,8 @@ void StateStore::start_flushing() {
 
 Task<void> StateStore::flush() {
   do {
+    // Flushes and changes in parts take turns. Under load one flush would follow the other at once.
+    if (awaiting_parts_ > 0 && writers_ == 0) co_await parts_ended_.wait();
     while (has_parts_) co_await parts_ended_.wait();
     std::vector<Callback<void>> waiting = std::exchange(waiting_, {});
     ++writers_;

@@ -50,6 +50,7 @@ class StateStore {
   std::unique_ptr<KeyValueStore> store_;
   std::vector<Callback<void>> waiting_;
   bool flushing_ = false, has_parts_ = false, tends_deleted_ = false;
+  uint32_t awaiting_parts_ = 0;  // fibers in begin_parts()
   /// Flushes and compactions that run. Both write the memtable to a file, at a moment that is not known here.
   size_t writers_ = 0;
   uint64_t flushes_ = 0;
