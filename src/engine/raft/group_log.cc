@@ -171,6 +171,7 @@ GroupLog::Records GroupLog::encode_base(size_t record_bytes) const {
   encode(meta, out);
   out.u8(snapshot_data_ ? 1 : 0);
   if (snapshot_data_) out.sized(*snapshot_data_);
+  if (!kept_) bytes.reserve(bytes.size() + entry_bytes_);
   put_entries(out, entries_, referenced_);
   Records records{GroupRecord::base, {}};
   if (bytes.size() <= record_bytes) {

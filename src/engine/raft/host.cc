@@ -17,6 +17,8 @@ constexpr uint64_t copying_bytes_most = 32 << 20;
 constexpr Duration copying_limit = 5s;  // without a request for more
 /// No snapshot of a group that keeps its log is worth a sync for fewer bytes of entries.
 constexpr uint64_t least_entry_bytes = 64 << 10;
+/// Of the write-ahead log, before groups are asked to release the oldest.
+constexpr size_t segments_kept = 2;
 
 /// Whether a message may overtake entries. Elections and leases depend on these arriving in time.
 static bool is_like_heartbeat(MessageKind kind) {
@@ -328,6 +330,19 @@ void Host::write_base(Group& group) {
                  group.log->encode_base(options_.record_bytes)});
 }
 
+/// A base repeats the entries behind the snapshot. Where those are many, the next snapshot is due already, and its base
+/// is smaller. A start without the base skips the entries that the stored map has.
+bool Host::may_postpone_base(const Group& group) const {
+  const bool has_long_tail = group.log->entry_bytes() >= 2 * options_.snapshot_after_bytes;
+  const bool has_room = wal_->segments() <= 2 * segments_kept;
+  return has_long_tail && has_room && group.machine.stored_map() != nullptr && !group.has_blob();
+}
+
+void Host::record_snapshot(Group& group) {
+  if (may_postpone_base(group)) return maybe_snapshot(group);
+  write_base(group);
+}
+
 void Host::append(Group& group, Append append) {
   if (append.unsynced || !group.unwritten.empty()) return group.unwritten.push_back(std::move(append));
   append_now(std::move(append));
@@ -373,7 +388,7 @@ void Host::durable(Append& append, const Status& done) {
     if (append.write && group->machine.stored_map()) group->machine.stored_map()->forget_previous();
   }
   // A snapshot that was taken meanwhile has no base yet.
-  if (!append.write && *append.base < group->log->snapshot_meta().index) write_base(*group);
+  if (!append.write && *append.base < group->log->snapshot_meta().index) record_snapshot(*group);
   if (!append.write) return;
   group->raft->persisted(*append.write);
   touch(*group);
@@ -503,7 +518,7 @@ void Host::take_snapshot(Group& group) {
     if (meta.index <= there->log->snapshot_meta().index) return;  // one from elsewhere came first
     if (KeptLog* log = there->machine.kept_log()) log->covered(meta.index);
     there->log->compact(meta, data);
-    write_base(*there);
+    record_snapshot(*there);
     if (!there->awake) rest(*there);  // entries may have come during the sync
   };
   kept ? kept->sync(std::move(synced)) : map->sync(std::move(synced));
@@ -511,7 +526,7 @@ void Host::take_snapshot(Group& group) {
 
 /// Groups that write seldom would hold old segments for ever: they write everything they have again.
 size_t Host::rewrite_oldest() {
-  constexpr size_t segments_kept = 2, groups_at_once = 64;
+  constexpr size_t groups_at_once = 64;
   if (wal_->segments() <= segments_kept) return 0;
   // Groups that fill more segments than are kept would otherwise be rewritten without end.
   uint64_t live_bytes = 0;
@@ -521,7 +536,7 @@ size_t Host::rewrite_oldest() {
   size_t asked = 0;
   for (ShardId holder : wal_->oldest_live().holders) {
     Group* group = find(holder);
-    if (group == nullptr) continue;
+    if (group == nullptr || may_postpone_base(*group)) continue;
     write_base(*group);
     if (++asked == groups_at_once) break;
   }

@@ -201,6 +201,8 @@ class Host final : public group::LocalGroups {
   void carry_out(Group& group);
   void write(Group& group, Write write);
   void write_base(Group& group);
+  bool may_postpone_base(const Group& group) const;
+  void record_snapshot(Group& group);
   struct Append;
   bool is_worth_a_reference(const Write& write) const;
   void refer(Group& group, KeptLog& kept, Append& append);

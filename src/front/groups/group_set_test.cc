@@ -211,6 +211,23 @@ TEST(GroupSet, AnEntryKeepsTheLevelAtWhichItWasProposed) {
   EXPECT_EQ(cluster.words(1), levels);
 }
 
+TEST(GroupSet, LargeEntriesThatOutrunTheirSnapshotsSurviveALossOfPower) {
+  Cluster cluster;
+  cluster.prepare(1);
+  Words said;
+  for (int round = 0; round < 6; ++round) {
+    std::vector<Later<Result<Bytes>>> outcomes;
+    for (size_t node = 0; node < 3; ++node) {
+      said.push_back(fmt::format("word{}{}", round, node));
+      outcomes.push_back(cluster.start_telling(node, 1, fmt::format("say {} {}", said.back(), Bytes(50'000, 'x'))));
+    }
+    for (const auto& outcome : outcomes) ASSERT_TRUE(cluster.finish(outcome));
+    if (round % 2 == 1) cluster.restart_all();
+  }
+  EXPECT_TRUE(std::ranges::is_permutation(cluster.words(1), said));
+  EXPECT_EQ(cluster.verify(), Words());
+}
+
 TEST(GroupSet, GroupsShareTheMemoryForTheirEntries) {
   const auto has_kept_all_entries = [](uint64_t bytes_most) {
     Cluster cluster({.map_entry_bytes_most = bytes_most});
