@@ -1,5 +1,7 @@
 #include "front/clients/large_requests.h"
 
+#include "engine/base/memory_allowance.h"
+
 namespace asterism {
 
 Task<void> LargeRequests::Claim::wait() {
@@ -60,7 +62,14 @@ void LargeRequests::share(Claim& claim, uint64_t bytes) {
 
 /// The bytes of a request whose turn has lapsed do not count until it asks for more.
 void LargeRequests::plan_lapse() {
-  lapse_.arm(turn_began_ + turn_time(has_turn_->wanted_), [this] {
+  // On a busy node the request may be slow although its client is not, and overlapping ones would add to the memory.
+  constexpr Duration grace_near_budget = 15s;
+  const auto end_of_turn = [this, grace_near_budget] {
+    const Duration grace = memory_allowance < whole_memory_allowance ? grace_near_budget : Duration::zero();
+    return turn_began_ + turn_time(has_turn_->wanted_) + grace;
+  };
+  lapse_.arm(end_of_turn(), [this, end_of_turn] {
+    if (has_turn_ != nullptr && executor_.now() < end_of_turn()) return plan_lapse();
     has_turn_ = nullptr;
     admit_waiting();
   });

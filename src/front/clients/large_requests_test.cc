@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "engine/base/memory_allowance.h"
 #include "engine/runtime/task_group.h"
 
 namespace asterism {
@@ -69,6 +70,17 @@ TEST_F(LargeRequestsTest, TheTurnOfAStalledClientLapses) {
   pass(1ms);
   EXPECT_TRUE(is_admitted);
   EXPECT_FALSE(first.set(10 * mib + 2));
+}
+
+TEST_F(LargeRequestsTest, ATurnLapsesLaterWhileMemoryIsShort) {
+  EXPECT_TRUE(first.set(10 * mib));
+  EXPECT_FALSE(second.set(10 * mib));
+  memory_allowance = least_memory_allowance;
+  pass(LargeRequests::turn_time(10 * mib) + 14s);
+  EXPECT_EQ(requests.waiting(), 1);
+  pass(1s);
+  EXPECT_EQ(requests.waiting(), 0);
+  memory_allowance = whole_memory_allowance;
 }
 
 TEST_F(LargeRequestsTest, TheTurnMovesWithTheRequestAndEndsWithIt) {
