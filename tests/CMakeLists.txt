@@ -239,6 +239,11 @@ add_test(NAME long.stalls CONFIGURATIONS long
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 set_tests_properties(long.stalls PROPERTIES TIMEOUT 1800 LABELS long RUN_SERIAL ON
                      ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism")
+add_test(NAME long.deletions CONFIGURATIONS long
+         COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider tests/long/test_deletions.py
+         WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+set_tests_properties(long.deletions PROPERTIES TIMEOUT 1800 LABELS long RUN_SERIAL ON
+                     ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism")
 add_test(NAME long.large_sort CONFIGURATIONS long
          COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider tests/long/test_large_sort.py
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})

@@ -11,6 +11,7 @@ import pytest
 import keys
 from cluster import Cluster, peak_resident_mb, wait_until
 from large_requests import LARGEST_MIB, MAKERS, MIB
+from stalls import measured
 
 MEMORY_MIB = 256
 
@@ -20,10 +21,10 @@ MEMORY_MIB = 256
 def test_twenty_clients_stay_within_the_budget(tmp_path, maker):
     with Cluster(tmp_path / "data", memory=MEMORY_MIB) as cluster:
         send = maker(cluster, tmp_path)
-        with concurrent.futures.ThreadPoolExecutor(20) as threads:
+        with measured(cluster, maker.__name__), concurrent.futures.ThreadPoolExecutor(20) as threads:
             list(threads.map(send, range(20)))
         peaks = [round(peak_resident_mb(node["pid"])) for node in cluster.nodes]
-        print(f"{maker.__name__}: peaks of {peaks} MiB; holds: {sorted(cluster.holds())[-3:]}")
+        print(f"with peaks of {peaks} MiB")
         assert max(peaks) <= MEMORY_MIB + 64 + 3 * LARGEST_MIB
 
 

@@ -9,14 +9,22 @@ import re
 import time
 import urllib.request
 
+import pytest
 import redis
 
 import ethereum
 import keys
 import queues
 from cluster import command, wait_until
+from stalls import measured
 
 FILLED_AT_ONCE = 50_000
+
+
+@pytest.fixture(autouse=True)
+def whole_test_is_measured(watched, request):
+    with measured(watched, request.node.name):
+        yield
 
 
 def run(client, *words):

@@ -4,10 +4,13 @@ import collections
 import concurrent.futures
 import contextlib
 import re
+import subprocess
+import sys
 import threading
 import time
 import urllib.request
 
+import neighbour
 import zookeeper
 from cluster import HOLD_MS_MAX, Cluster
 
@@ -56,16 +59,30 @@ def watched_cluster(data):
         assert not [line for node in nodes for line in cluster.log(node).splitlines() if re.search("node . is down", line)]
 
 
-def measure(cluster, name, request, clients=1):
-    """Calls `request` from so many threads at once, prints the longest hold meanwhile, and returns the results."""
-    before, began = collections.Counter(cluster.holds()), time.monotonic()
-    with concurrent.futures.ThreadPoolExecutor(clients) as threads:
-        results = list(threads.map(lambda _: request(), range(clients)))
+@contextlib.contextmanager
+def measured(cluster, name):
+    """Prints for how much of an event loop's processor time a PING has waited meanwhile, and the longest hold."""
+    with contextlib.ExitStack() as stack:
+        commands = ([sys.executable, "-S", neighbour.__file__, str(node["pid"]), node["address"], str(node["redis"])]
+                    for node in cluster.nodes)
+        pings = [stack.enter_context(subprocess.Popen(each, stdin=subprocess.PIPE, stdout=subprocess.PIPE)) for each in commands]
+        assert all(each.stdout.readline() for each in pings)
+        before, began = collections.Counter(cluster.holds()), time.monotonic()
+        try:
+            yield
+        finally:
+            printed = [each.communicate()[0] for each in pings]
+    waited_ms = max(map(int, printed))
     elections(cluster)  # a node that has answered has logged its earlier turns
     held = max(collections.Counter(cluster.holds()) - before, default=None)
-    longest = "%d ms by %s" % held if held else "under 50 ms"
-    print(f"\n{name}, from {clients}: {longest} (in {time.monotonic() - began:.1f} s)", end=" ")
-    return results
+    longest = ", a hold of %d ms by %s" % held if held else ""
+    print(f"\n{name}: a PING waited {waited_ms} ms{longest} (in {time.monotonic() - began:.1f} s)", end=" ")
+
+
+def measure(cluster, name, request, clients=1):
+    """Calls `request` from so many threads at once, and returns the results."""
+    with measured(cluster, f"{name}, from {clients}"), concurrent.futures.ThreadPoolExecutor(clients) as threads:
+        return list(threads.map(lambda _: request(), range(clients)))
 
 
 def alone_and_in_a_crowd(cluster, name, request):

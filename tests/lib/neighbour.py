@@ -1,0 +1,28 @@
+"""neighbour.py PID HOST PORT: sends Redis's PING to a node until its own input ends. Prints the most processor time of
+the node's event loop, in milliseconds, that has passed during one. A thread of the test would wait for the interpreter's
+lock, and overstate that."""
+
+import select
+import socket
+import sys
+
+
+def loop_ns(pid):
+    with open(f"/proc/{pid}/task/{pid}/schedstat") as counters:
+        return int(counters.read().split()[0])
+
+
+def main(pid, host, port):
+    longest_ns = 0
+    with socket.create_connection((host, int(port)), timeout=120) as node, node.makefile("rb") as replies:
+        print("connected", flush=True)
+        while not select.select([sys.stdin], [], [], 0.005)[0]:
+            before_ns = loop_ns(pid)
+            node.sendall(b"PING\r\n")
+            assert replies.readline() == b"+PONG\r\n"
+            longest_ns = max(longest_ns, loop_ns(pid) - before_ns)
+    print(longest_ns // 1_000_000)
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])
