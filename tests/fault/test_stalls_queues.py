@@ -4,7 +4,6 @@ import itertools
 import json
 
 import pika
-import pytest
 import requests
 
 import aws
@@ -58,7 +57,6 @@ def test_a_long_key_for_many_patterns(watched):
     assert queues.ready(queues.connect(watched).channel(), "q") == 1 + CROWD
 
 
-@pytest.mark.xfail(reason="a message is routed at once, with all its keys")
 def test_the_most_keys_for_many_patterns(watched):
     publish = bind_patterns_that_all_match(watched)
     measure(watched, "1,000 keys for 729 patterns", lambda: publish(CC=[f"a.a.a.a.a.a.{i}" for i in range(999)]))

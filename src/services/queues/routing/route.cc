@@ -1,8 +1,10 @@
 #include "services/queues/routing/route.h"
 
 #include <algorithm>
-#include <numeric>
+#include <optional>
 #include <ranges>
+#include <tuple>
+#include <utility>
 
 namespace asterism::queues {
 
@@ -17,61 +19,147 @@ void match_key(const VirtualHost& host, const Bytes& source, const Bytes& key, M
   }
 }
 
-/// The sorted keys of the bindings serve as a trie, so that only those are looked at whose first words fit.
+/// The sorted keys of the bindings serve as a trie, so that only those are looked at whose first words fit. One walk
+/// serves all routing keys of a message.
 class TopicSearch {
  public:
-  TopicSearch(const VirtualHost& host, const Bytes& source, BytesView key, Matches& matches)
-      : host_(host), source_(source), matches_(matches) {
-    for (const auto word : std::views::split(key, '.')) words_.emplace_back(word);
+  /// The host and the keys must outlive it.
+  TopicSearch(const VirtualHost& host, std::span<const Bytes> keys) : host_(host) {
+    size_t places = 0;
+    for (const Bytes& key : keys) places += static_cast<size_t>(std::ranges::count(key, '.')) + 2;
+    starts_.resize(places / limb_bits + 1);
+    ends_ = starts_;
+    words_.reserve(places);
+    size_t place = 0;
+    for (const Bytes& key : keys) {
+      starts_[place / limb_bits] |= bit_of(place);
+      for (const auto word : std::views::split(key, '.')) {
+        ++place;
+        words_.push_back({.text = BytesView(word), .limb = place / limb_bits, .bits = bit_of(place)});
+      }
+      ends_[place / limb_bits] |= bit_of(place);
+      ++place;
+    }
+    sort_and_merge_words();
   }
 
-  void run() {
-    constexpr size_t start = 0;
-    if (words_.empty()) match_key(host_, source_, "", matches_);
-    visit_below("", {&start, 1});
+  Matches run(const Bytes& source) {
+    source_ = source;
+    if (has_end(starts_)) match_key(host_, source_, "", matches_);
+    visit_below(host_.bindings.lower_bound({.source = source_}), "", starts_);
+    return std::exchange(matches_, {});
   }
 
  private:
-  /// The numbers of first words of the routing key for which a pattern can stand, rising. With several # there are
-  /// many.
-  using Lengths = std::span<const size_t>;
+  /// A set of bits. Each routing key has a place at its start and one behind each word, and the next key follows it.
+  using Places = std::vector<uint64_t>;
+  using Cursor = std::set<Binding>::const_iterator;
+  /// The places behind a word, as far as they lie in one element of Places.
+  struct Word {
+    BytesView text;
+    size_t limb;
+    uint64_t bits;
+  };
 
-  /// `pattern`: the first words of a binding's key. Each is visited once.
-  void visit(const Bytes& pattern, Lengths lengths) {
-    if (lengths.empty() || !begins_any(pattern)) return;
-    if (lengths.back() == words_.size()) match_key(host_, source_, pattern, matches_);
-    if (const Bytes stem = pattern + '.'; begins_any(stem)) visit_below(stem, lengths);
+  static constexpr size_t limb_bits = 64;
+  static uint64_t bit_of(size_t place) { return uint64_t{1} << place % limb_bits; }
+
+  void sort_and_merge_words() {
+    const auto order = [](const Word& word) { return std::tie(word.text, word.limb); };
+    std::ranges::sort(words_, {}, order);
+    size_t kept = 0;
+    for (const Word& word : words_) {
+      if (kept > 0 && order(words_[kept - 1]) == order(word))
+        words_[kept - 1].bits |= word.bits;
+      else
+        words_[kept++] = word;
+    }
+    words_.resize(kept);
   }
 
-  void visit_below(const Bytes& stem, Lengths lengths) {
-    std::vector<size_t> longer(words_.size() + 1 - lengths.front());
-    std::iota(longer.begin(), longer.end(), lengths.front());
-    visit(stem + '#', longer);
+  /// `pattern`: the first words of a binding's key; each is visited once. `places`: where it can end.
+  void visit(Cursor at, Bytes pattern, const Places& places) {
+    if (std::ranges::all_of(places, [](uint64_t bits) { return bits == 0; })) return;
+    if (has_end(places))
+      for (; begins_with(at, pattern) && at->key == pattern; ++at) matches_.push_back(&*at);
+    pattern += '.';
+    if (seek(at, pattern)) visit_below(at, pattern, places);
+  }
 
-    longer.clear();
-    for (const size_t length : lengths)
-      if (length < words_.size()) longer.push_back(length + 1);
-    visit(stem + '*', longer);
+  void visit_below(Cursor first, const Bytes& stem, const Places& places) {
+    auto at = first;
+    Bytes pattern = stem + '#';
+    if (seek(at, pattern)) visit(at, pattern, behind_any_words(places));
+    const Places next = behind_one_word(places);
+    pattern.back() = '*';
+    if (seek(at, pattern)) visit(at, pattern, next);
+    visit_words(first, stem, next);
+  }
 
-    const auto last_word = [this](size_t length) { return words_[length - 1]; };
-    std::ranges::sort(longer, {}, [&](size_t length) { return std::pair(last_word(length), length); });
-    for (Lengths rest = longer; !rest.empty();) {
-      const BytesView word = last_word(rest.front());
-      const Lengths same = std::ranges::equal_range(rest, word, {}, last_word);
-      if (word != "*" && word != "#") visit(Bytes(stem).append(word), same);
-      rest = rest.subspan(same.size());
+  /// Words and bindings are both sorted, so each side skips what the other lacks.
+  void visit_words(Cursor at, const Bytes& stem, const Places& next) {
+    for (auto word = words_.begin(); word != words_.end();) {
+      const BytesView text = word->text;
+      // With one limb each word is listed once, and its places are cheaper to check than the bindings.
+      if (text == "*" || text == "#" || (next.size() == 1 && (next[0] & word->bits) == 0)) {
+        ++word;
+      } else if (Bytes pattern = Bytes(stem).append(text); seek(at, pattern)) {
+        Places behind(next.size());
+        for (; word != words_.end() && word->text == text; ++word) behind[word->limb] = next[word->limb] & word->bits;
+        visit(at, std::move(pattern), behind);
+      } else if (begins_with(at, stem)) {
+        // A later word that begins this binding's rest has its first byte that differs from this word.
+        const BytesView rest = BytesView(at->key).substr(stem.size());
+        const BytesView least(rest.begin(), std::ranges::mismatch(rest, text).in1 + 1);
+        word = std::ranges::lower_bound(word, words_.end(), least, {}, &Word::text);
+      } else {
+        return;
+      }
     }
   }
 
-  bool begins_any(const Bytes& pattern) const {
-    const auto first = host_.bindings.lower_bound({.source = source_, .key = pattern});
-    return first != host_.bindings.end() && first->source == source_ && first->key.starts_with(pattern);
+  Places behind_one_word(Places places) const {
+    uint64_t carry = 0;
+    for (size_t i = 0; i < places.size(); ++i) {
+      const uint64_t inner = places[i] & ~ends_[i];
+      places[i] = inner << 1 | std::exchange(carry, inner >> (limb_bits - 1));
+    }
+    return places;
+  }
+
+  /// The carry of an addition runs from a place to the end of its key.
+  Places behind_any_words(Places places) const {
+    bool carries = false;
+    for (size_t i = 0; i < places.size(); ++i) {
+      const uint64_t inner = ~ends_[i], sum = inner + (places[i] & inner) + (carries ? 1 : 0);
+      carries = carries ? sum <= inner : sum < inner;
+      places[i] |= sum ^ inner;
+    }
+    return places;
+  }
+
+  bool has_end(const Places& places) const {
+    for (size_t i = 0; i < places.size(); ++i)
+      if ((places[i] & ends_[i]) != 0) return true;
+    return false;
+  }
+
+  bool begins_with(Cursor at, BytesView pattern) const {
+    return at != host_.bindings.end() && at->source == source_ && at->key.starts_with(pattern);
+  }
+
+  /// Moves forward to the first binding that is not before the pattern. Says whether it begins with the pattern.
+  bool seek(Cursor& at, const Bytes& pattern) const {
+    if (begins_with(at, "") && at->key < pattern) at = host_.bindings.lower_bound({.source = source_, .key = pattern});
+    return begins_with(at, pattern);
   }
 
   const VirtualHost& host_;
-  const Bytes& source_;
-  Matches& matches_;
-  std::vector<BytesView> words_;
+  Places starts_, ends_;
+  std::vector<Word> words_;
+  // Of the present run.
+  Bytes source_;
+  Matches matches_;
 };
 
 bool matches_headers(const FieldTable& wanted, const FieldTable* headers) {
@@ -86,8 +174,8 @@ bool matches_headers(const FieldTable& wanted, const FieldTable* headers) {
   return needs_all;
 }
 
-Matches match(const VirtualHost& host, const Exchange& exchange, std::span<const Bytes> keys,
-              const FieldTable* headers) {
+Matches match(const VirtualHost& host, const Exchange& exchange, std::span<const Bytes> keys, const FieldTable* headers,
+              std::optional<TopicSearch>& topics) {
   const Bytes& source = exchange.definition.name();
   Matches matches;
   switch (exchange.type) {
@@ -95,7 +183,8 @@ Matches match(const VirtualHost& host, const Exchange& exchange, std::span<const
       for (const Bytes& key : keys) match_key(host, source, key, matches);
       break;
     case Exchange::Type::topic:
-      for (const Bytes& key : keys) TopicSearch(host, source, key, matches).run();
+      if (!topics) topics.emplace(host, keys);
+      matches = topics->run(source);
       break;
     case Exchange::Type::fanout:
       matches = host.bindings_from(source);
@@ -111,6 +200,13 @@ Matches match(const VirtualHost& host, const Exchange& exchange, std::span<const
 }  // namespace
 
 Targets route(const VirtualHost& host, BytesView exchange, std::span<const Bytes> keys, const FieldTable* headers) {
+  std::vector<Bytes> distinct;
+  if (keys.size() > 1) {
+    const std::set<BytesView> sorted(keys.begin(), keys.end());
+    for (const BytesView key : sorted) distinct.emplace_back(key);
+    keys = distinct;
+  }
+  std::optional<TopicSearch> topics;
   Targets targets;
   std::vector<BytesView> waiting{exchange};
   std::set<BytesView> passed;
@@ -123,7 +219,7 @@ Targets route(const VirtualHost& host, BytesView exchange, std::span<const Bytes
       for (const Bytes& key : keys) targets[key] = 0;
       continue;
     }
-    const Matches matches = match(host, *next, keys, headers);
+    const Matches matches = match(host, *next, keys, headers, topics);
     if (matches.empty() && next->alternate) waiting.emplace_back(*next->alternate);
     for (const Binding* binding : matches) {
       if (binding->to_exchange) {

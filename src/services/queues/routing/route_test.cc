@@ -78,6 +78,35 @@ TEST_F(Routing, ATopicExchangeAgreesWithTheDefinitionOnRandomKeys) {
   }
 }
 
+TEST_F(Routing, ManyLongKeysReachTheQueuesOfEachKey) {
+  std::mt19937 random(2);
+  // "-" sorts before the dot, and "!" before the wildcards.
+  const std::vector<std::string> choices{"a", "a-", "a-b", "ab", "abc", "b", "!", "", "\xff", "*", "#"};
+  const auto some_words = [&](size_t most) {
+    std::vector<std::string> words(random() % (most + 1));
+    for (std::string& word : words) word = choices[random() % choices.size()];
+    if (words.size() == 1 && words[0].empty()) words.clear();
+    return words;
+  };
+  std::map<Bytes, std::vector<std::string>> patterns;
+  for (size_t i = 0; i < 200; ++i) {
+    auto& words = patterns[fmt::to_string(i)] = some_words(4);
+    if (i % 2 == 0 && !words.empty()) words[random() % words.size()] = "#";
+    bind({.source = "amq.topic", .key = fmt::to_string(fmt::join(words, ".")), .destination = fmt::to_string(i)});
+  }
+  for (size_t round = 0; round < 200; ++round) {
+    std::vector<Bytes> keys(round % 25);
+    Targets wanted;
+    for (Bytes& key : keys) {
+      const auto words = some_words(random() % 10 == 0 ? 150 : 5);
+      key = fmt::to_string(fmt::join(words, "."));
+      for (const auto& [queue, pattern] : patterns)
+        if (fits(pattern, words)) wanted[queue] = 0;
+    }
+    ASSERT_EQ(route(host(), "amq.topic", keys, nullptr), wanted) << round;
+  }
+}
+
 TEST_F(Routing, ManyHashesInAKeyTakeNoExponentialTime) {
   const auto repeated = [](const char* word) { return fmt::to_string(fmt::join(std::vector(40, word), ".")); };
   bind({.source = "amq.topic", .key = repeated("#") + ".end", .destination = "q"});
