@@ -4,6 +4,7 @@
 #include "engine/base/digest.h"
 #include "engine/base/hash.h"
 #include "engine/base/utf8.h"
+#include "engine/runtime/slices.h"
 #include "engine/runtime/timeout.h"
 #include "services/queues/aws/call.h"
 #include "services/queues/aws/envelope.h"
@@ -13,6 +14,7 @@ namespace asterism::queues::aws {
 namespace {
 
 constexpr size_t batch_entries_max = 10, batch_id_bytes_max = 80;
+constexpr size_t digested_bytes_per_work = 32;
 constexpr std::string_view invalid_value = "InvalidParameterValueException";
 
 using LeaseChange = proto::Command::ChangeLeases::Change;
@@ -338,7 +340,9 @@ Task<Answer> receive_from(Call& call, KnownQueue& queue) {
     queue.expected -= std::min<uint64_t>(queue.expected, wanted.most());
     CO_TRY(const proto::Outcome outcome, co_await lease_messages(call, queue, command));
     queue.expected = outcome.ready();
+    Slicer slicer;
     for (const proto::Leased& each : outcome.leased()) {
+      co_await slicer.after(each.message().size() / digested_bytes_per_work);
       CO_TRY(json::object message, message_json(call, queue, each));
       messages.push_back(std::move(message));
     }

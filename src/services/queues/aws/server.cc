@@ -43,6 +43,8 @@ bool is_from_foreign_page(const HttpRequest& request) {
 
 Task<Answer> serve_action(Endpoint& endpoint, HttpRequest& http, Request& request) {
   Broker& broker = endpoint.broker;
+  constexpr size_t large_request_bytes = 128 << 10;  // one such request is decoded in a turn of the loop
+  if (http.body.size() >= large_request_bytes) co_await long_turn();
   CO_TRY_STATUS(request.decode(http));
   if (is_from_foreign_page(http))
     co_return std::unexpected(Error(ErrorCode::unauthorized, "Pages from elsewhere may not ask."));
@@ -91,7 +93,9 @@ Task<HttpResponse> serve_request(std::shared_ptr<Endpoint> endpoint, HttpRequest
     answer.error().message = "The specified queue does not exist for this wsdl version.";
   if (answer) {
     HttpResponse response;
-    co_await in_slices([&] { response = request.answer(*answer, endpoint->new_uuid()); });
+    constexpr size_t large_answer_bytes = 64 << 10;
+    const bool is_large = *answer && estimated_bytes(**answer) >= large_answer_bytes;
+    co_await in_slices_if(is_large, [&] { response = request.answer(std::move(*answer), endpoint->new_uuid()); });
     co_return response;
   }
   co_return request.answer(request.form == Request::Form::sns ? in_words_of_sns(answer.error()) : answer.error(),

@@ -208,7 +208,8 @@ HttpResponse with_xml(const Request& request, int status, const std::string& roo
   HttpResponse response{.status = status, .headers = {{"Content-Type", "text/xml"}}, .body = {}};
   const BytesView space = request.form == Request::Form::sns ? "http://sns.amazonaws.com/doc/2010-03-31/"
                                                              : "http://queue.amazonaws.com/doc/2012-11-05/";
-  response.body = fmt::format(R"(<?xml version="1.0"?><{} xmlns="{}">)", root, space);
+  response.body.reserve(estimated_bytes(members));
+  response.body += fmt::format(R"(<?xml version="1.0"?><{} xmlns="{}">)", root, space);
   XmlWriter writer(response.body, request);
   for (const auto& [name, value] : members) writer.element(name, value);
   response.body += fmt::format("</{}>", root);
@@ -216,10 +217,36 @@ HttpResponse with_xml(const Request& request, int status, const std::string& roo
 }
 
 HttpResponse with_json(int status, const json::object& body) {
-  return {.status = status, .headers = {{"Content-Type", "application/x-amz-json-1.0"}}, .body = json::serialize(body)};
+  constexpr size_t written_bytes_per_work = 64;
+  HttpResponse response{.status = status, .headers = {{"Content-Type", "application/x-amz-json-1.0"}}, .body = {}};
+  json::serializer serializer;
+  serializer.reset(&body);
+  char buffer[16 << 10];
+  while (!serializer.done()) {
+    const BytesView piece = serializer.read(buffer);
+    if (response.body.empty() && !serializer.done()) response.body.reserve(estimated_bytes(body));
+    response.body += piece;
+    spend_work(piece.size() / written_bytes_per_work);
+  }
+  return response;
+}
+
+size_t estimated_value_bytes(const json::value& value) {
+  size_t bytes = 96;  // for its name and its tags
+  if (value.is_string()) bytes += value.get_string().size();
+  if (value.is_object()) bytes += estimated_bytes(value.get_object());
+  if (value.is_array())
+    for (const json::value& each : value.get_array()) bytes += estimated_value_bytes(each);
+  return bytes;
 }
 
 }  // namespace
+
+size_t estimated_bytes(const json::object& result) {
+  size_t bytes = 0;
+  for (const auto& member : result) bytes += estimated_value_bytes(member.value());
+  return bytes;
+}
 
 Fault::Fault(const Error& error) : type("ServiceUnavailable"), message(words_for_client(error)), status(503) {
   const auto set = [this](std::string_view name, int http_status) {
@@ -327,13 +354,13 @@ Checked<void> Request::decode(const HttpRequest& http) {
   return {};
 }
 
-HttpResponse Request::answer(const std::optional<json::object>& result, std::string_view request_id) const {
+HttpResponse Request::answer(std::optional<json::object> result, std::string_view request_id) const {
   HttpResponse response;
   if (form == Form::sqs_json) {
-    response = with_json(200, result ? *result : json::object());
+    response = with_json(200, std::move(result).value_or(json::object()));
   } else {
     json::object members;
-    if (result) members[action + "Result"] = *result;
+    if (result) members[action + "Result"] = std::move(*result);
     members["ResponseMetadata"].emplace_object()["RequestId"] = request_id;
     response = with_xml(*this, 200, action + "Response", members);
   }

@@ -63,9 +63,12 @@ struct Request {
   /// The form is set even after a fault, so that it can be answered.
   Checked<void> decode(const HttpRequest& http);
   /// None: the action has no result, not even an empty one.
-  HttpResponse answer(const std::optional<json::object>& result, std::string_view request_id) const;
+  HttpResponse answer(std::optional<json::object> result, std::string_view request_id) const;
   HttpResponse answer(const Fault& refusal, std::string_view request_id) const;
 };
+
+/// About the bytes of its JSON or XML, without escapes.
+size_t estimated_bytes(const json::object& result);
 
 /// Whether XML 1.0 has all its characters. Only those may be in a message.
 bool is_xml_text(BytesView text);
