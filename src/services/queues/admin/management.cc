@@ -3,6 +3,7 @@
 #include <boost/json.hpp>
 
 #include "engine/base/utf8.h"
+#include "engine/runtime/slices.h"
 #include "front/access/over_limit.h"
 #include "front/service/json_body.h"
 #include "front/service/json_router.h"
@@ -49,8 +50,8 @@ class ManagementCall {
  public:
   using Answer = Task<Result<HttpResponse>>;
 
-  ManagementCall(Broker& broker, const HttpRequest& request, std::optional<Principal> user, json::object body)
-      : broker_(broker), request_(request), user_(std::move(user)), admin_(broker, user_), body_(std::move(body)) {}
+  ManagementCall(Broker& broker, const HttpRequest& request, std::optional<Principal> user, const json::object& body)
+      : broker_(broker), request_(request), user_(std::move(user)), admin_(broker, user_), body_(body) {}
 
   Answer serve() {
     const std::string& subject = request_.segments.size() > 1 ? request_.segments[1] : request_.path;
@@ -306,9 +307,20 @@ class ManagementCall {
   const HttpRequest& request_;
   const std::optional<Principal> user_;
   Admin admin_;
-  const json::object body_;
+  const json::object& body_;
   std::vector<Bytes> words_;
 };
+
+/// Each value has a destructor, and definitions may have millions.
+Task<void> shorten_lists(json::object& body) {
+  constexpr size_t items_at_once = 1000;
+  Slicer slicer;
+  for (auto& member : body)
+    for (json::array* list = member.value().if_array(); list != nullptr && list->size() > items_at_once;) {
+      list->resize(list->size() - items_at_once);
+      co_await slicer.after_call();
+    }
+}
 
 Task<HttpResponse> manage(Broker& broker, HttpRequest request) {
   if (!is_same_origin(request))
@@ -323,8 +335,9 @@ Task<HttpResponse> manage(Broker& broker, HttpRequest request) {
   boost::system::error_code error;
   json::value body = co_await parse_json_body(request.body.empty() ? BytesView("{}") : request.body, error);
   if (!body.is_object()) co_return management_error({ErrorCode::invalid_argument, "the body is no JSON object"});
-  ManagementCall call(broker, request, std::move(*user), std::move(body.as_object()));
+  ManagementCall call(broker, request, std::move(*user), body.as_object());
   Result<HttpResponse> response = co_await call.serve();
+  co_await shorten_lists(body.as_object());
   co_return response ? std::move(*response) : management_error(response.error());
 }
 
