@@ -2,7 +2,6 @@
 
 import json
 
-import pytest
 import requests
 
 from stalls import CROWD, alone_and_in_a_crowd, measure
@@ -52,7 +51,6 @@ def write_logs(cluster):
     return ask("eth_sendTransaction", {"from": ask("eth_accounts")[0], "to": CONTRACT, "gas": hex(15_000_000)})
 
 
-@pytest.mark.xfail(reason="a receipt is written at once, and twenty in a row can cost ZooKeeper's clients their connections")
 def test_the_longest_receipts(watched):
     receipt = request(watched, "ethereum", call_of("eth_getTransactionReceipt", write_logs(watched)))
     assert len(result_of(alone_and_in_a_crowd(watched, "a receipt with 10,000 logs", receipt)[-1])["logs"]) == 10_000

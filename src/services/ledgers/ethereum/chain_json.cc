@@ -3,19 +3,16 @@
 namespace asterism::ledgers {
 namespace {
 
-json::object log_to_json(const MinedBlock& mined, size_t transaction, uint64_t index, const LogEntry& log) {
+/// `hash`: of the transaction.
+json::object log_to_json(const MinedBlock& mined, size_t transaction, const Hash& hash, uint64_t index,
+                         const LogEntry& log) {
   json::array topics;
   for (const Hash& topic : log.topics) topics.push_back(hex(topic));
-  return {{"address", hex(log.address)},
-          {"topics", std::move(topics)},
-          {"data", hex(log.data)},
-          {"blockNumber", quantity(mined.block.header.number)},
-          {"blockHash", hex(mined.hash)},
-          {"blockTimestamp", quantity(mined.block.header.timestamp)},
-          {"transactionHash", hex(transaction_hash(mined.block.transactions[transaction]))},
-          {"transactionIndex", quantity(transaction)},
-          {"logIndex", quantity(index)},
-          {"removed", false}};
+  return {{"address", hex(log.address)},  {"topics", std::move(topics)},
+          {"data", hex(log.data)},        {"blockNumber", quantity(mined.block.header.number)},
+          {"blockHash", hex(mined.hash)}, {"blockTimestamp", quantity(mined.block.header.timestamp)},
+          {"transactionHash", hex(hash)}, {"transactionIndex", quantity(transaction)},
+          {"logIndex", quantity(index)},  {"removed", false}};
 }
 
 uint64_t logs_before(const MinedBlock& mined, size_t transaction) {
@@ -155,10 +152,11 @@ json::object receipt_to_json(const MinedBlock& mined, size_t index) {
   const TransactionOutcome& outcome = mined.outcomes[index];
   uint64_t gas_used = 0;
   for (size_t i = 0; i <= index; ++i) gas_used += mined.outcomes[i].gas_used;
+  const Hash hash = transaction_hash(transaction);
   json::array logs;
   uint64_t log_index = logs_before(mined, index);
-  for (const LogEntry& log : outcome.logs) logs.push_back(log_to_json(mined, index, log_index++, log));
-  json::object out{{"transactionHash", hex(transaction_hash(transaction))},
+  for (const LogEntry& log : outcome.logs) logs.push_back(log_to_json(mined, index, hash, log_index++, log));
+  json::object out{{"transactionHash", hex(hash)},
                    {"transactionIndex", quantity(index)},
                    {"blockHash", hex(mined.hash)},
                    {"blockNumber", quantity(mined.block.header.number)},
@@ -193,8 +191,12 @@ json::array receipts_to_json(const MinedBlock& mined) {
 void add_logs(const MinedBlock& mined, const LogCriteria& criteria, json::array& found) {
   uint64_t index = 0;
   for (size_t i = 0; i < mined.outcomes.size(); ++i) {
+    std::optional<Hash> hash;
     for (const LogEntry& log : mined.outcomes[i].logs) {
-      if (criteria.match(log)) found.push_back(log_to_json(mined, i, index, log));
+      if (criteria.match(log)) {
+        if (!hash) hash = transaction_hash(mined.block.transactions[i]);
+        found.push_back(log_to_json(mined, i, *hash, index, log));
+      }
       ++index;
     }
   }

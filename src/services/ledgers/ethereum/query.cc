@@ -86,14 +86,15 @@ Result<Attempt> answer(const QueryMethod& method, Query& query) {
 }
 
 Result<Attempt> answer(const std::string& method, BytesView parameters, const OrderedMap& map, uint64_t now_s,
-                       std::vector<std::string>& printed) {
+                       std::vector<std::string>& printed, bool must_be_quick) {
   const QueryMethod* known = find_query(method);
   if (known == nullptr) return unknown_method(method);
   json::error_code error;
   RpcCall call(method, json::parse(parameters, error));
   const ChainReader reader(map);
-  Query query{.call = call, .chain = reader, .now_s = now_s};
+  Query query{.call = call, .chain = reader, .now_s = now_s, .must_be_quick = must_be_quick};
   Result<Attempt> members = answer(*known, query);
+  if (query.has_given_up) return fail(ErrorCode::too_large, "the answer is too long for the core");
   printed = std::move(query.printed);
   return members;
 }

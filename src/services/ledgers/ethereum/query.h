@@ -30,6 +30,8 @@ struct Query {
   Bytes text{};                        // the result where it is long: JSON already
   std::vector<std::string> printed{};  // by contracts
   std::optional<EarlierQuestion> earlier{};
+  bool must_be_quick = false;
+  bool has_given_up = false;  // it must be quick, and has found that its answer is long
 
   /// The other chain answers instead, by default the call as it came: this query's own result is discarded.
   json::value ask_earlier() { return ask_earlier(call.method(), call.parameters()); }
@@ -72,7 +74,8 @@ const QueryMethod* find_query(std::string_view name);
 /// The members of the response (rpc_call.h), an EarlierQuestion, or an Unknown of the other chain.
 Result<Attempt> answer(const QueryMethod& method, Query& query);
 /// The same for a method by its name with parameters in JSON, of what the map holds. `printed`: by contracts.
+/// Errors: too_large, if it must be quick and has given up.
 Result<Attempt> answer(const std::string& method, BytesView parameters, const OrderedMap& map, uint64_t now_s,
-                       std::vector<std::string>& printed);
+                       std::vector<std::string>& printed, bool must_be_quick = false);
 
 }  // namespace asterism::ledgers

@@ -87,12 +87,21 @@ json::value get_transaction(Query& query) {
   return waits ? json::value(waiting_to_json(*waits)) : json::value();
 }
 
+bool has_long_receipt(const TransactionOutcome& outcome) {
+  constexpr size_t log_json_bytes = 512, quick_json_bytes_max = 128 << 10;
+  size_t bytes = 0;
+  for (const LogEntry& log : outcome.logs) bytes += log_json_bytes + 2 * log.data.size();
+  return bytes > quick_json_bytes_max;
+}
+
 json::value get_receipt(Query& query) {
   const Hash hash = query.call.hash(query.call.at(0));
   const auto place = query.chain.find_transaction(hash);
   if (!place && query.is_fork() && !query.chain.find_waiting(hash)) return query.ask_earlier();
   const auto block = place ? query.chain.block(place->block) : std::nullopt;
-  return block ? json::value(receipt_to_json(*block, place->index)) : json::value();
+  if (!block) return {};
+  query.has_given_up = query.must_be_quick && has_long_receipt(block->outcomes[place->index]);
+  return query.has_given_up ? json::value() : json::value(receipt_to_json(*block, place->index));
 }
 
 json::value get_block_receipts(Query& query) {

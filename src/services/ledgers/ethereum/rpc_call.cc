@@ -230,7 +230,12 @@ Bytes unknown_method(std::string_view method) {
 }
 
 Bytes encode_response(const json::value& id, BytesView members) {
-  return fmt::format(R"({{"jsonrpc":"2.0","id":{},{}}})", json::serialize(id), members);
+  constexpr BytesView start = R"({"jsonrpc":"2.0","id":)";
+  const Bytes id_text = json::serialize(id);
+  Bytes response;
+  response.reserve(start.size() + id_text.size() + members.size() + 2);
+  response.append(start).append(id_text).append(",").append(members).append("}");
+  return response;
 }
 
 }  // namespace asterism::ledgers

@@ -66,7 +66,8 @@ Task<Bytes> ServedChain::answer(Bytes request, Caller caller) {
     answers += answers.empty() ? "[" : ",";
     answers += answer;
   }
-  co_return answers.empty() ? answers : answers + "]";
+  if (!answers.empty()) answers += ']';
+  co_return answers;
 }
 
 Task<Bytes> ServedChain::answer_one(json::value& request, const Caller& caller) {
@@ -125,14 +126,17 @@ Task<Result<uint64_t>> ServedChain::height() {
 Task<Bytes> ServedChain::ask_in_turn(const QueryMethod& method, const RpcCall& call) {
   if (call.failure()) co_return encode_error(*call.failure());
   Bytes parameters = json::serialize(call.parameters());
-  std::optional<Semaphore::Permit> turn;
-  if (!method.is_quick_with(parameters)) {
-    auto permit = co_await with_timeout(asking_patience, turn_of(asking_));
-    if (!permit) co_return encode_error(RpcError::of(too_many_calls()));
-    turn.emplace(std::move(*permit));
+  if (method.is_quick_with(parameters)) {
+    auto answered = co_await ask(std::string(method.name), std::move(parameters));
+    if (answered) co_return std::move(*answered);
+    if (answered.error().code != ErrorCode::overloaded) co_return encode_error(RpcError::of(answered.error()));
+    // Its answer is long after all, and the threads are busy.
+    parameters = json::serialize(call.parameters());
   }
-  const auto answered = co_await ask(std::string(method.name), std::move(parameters));
-  co_return answered ? *answered : encode_error(RpcError::of(answered.error()));
+  const auto turn = co_await with_timeout(asking_patience, turn_of(asking_));
+  if (!turn) co_return encode_error(RpcError::of(too_many_calls()));
+  auto answered = co_await ask(std::string(method.name), std::move(parameters));
+  co_return answered ? std::move(*answered) : encode_error(RpcError::of(answered.error()));
 }
 
 /// The chain fills the transaction in, and this node has the key.
@@ -240,7 +244,8 @@ Task<Result<Attempt>> ServedChain::answer_question(Question question, const Orde
   const QueryMethod* method = find_query(question.method);
   if (method == nullptr || method->is_quick_with(question.parameters)) {
     std::vector<std::string> printed;
-    co_return ledgers::answer(question.method, question.parameters, map, question.now_s, printed);
+    Result<Attempt> members = ledgers::answer(question.method, question.parameters, map, question.now_s, printed, true);
+    if (members || members.error().code != ErrorCode::too_large) co_return members;
   }
   if (waiting_ >= waiting_max) co_return fail(too_many_calls());
   struct Counted {
