@@ -2,6 +2,7 @@
 
 #include "engine/base/utf8.h"
 #include "engine/runtime/io.h"
+#include "engine/runtime/slices.h"
 #include "front/access/scram.h"
 #include "front/service/json_body.h"
 #include "front/service/service.h"
@@ -33,6 +34,21 @@ Json answer_to(const Json& request, Outcome<Json> outcome) {
   answer["error"] = outcome ? Json() : Json(error_json(outcome.error()));
   answer["id"] = id != nullptr ? *id : Json();
   return answer;
+}
+
+/// `bytes`: of the answers, with one separator for each. A text that grew with them would be moved as a whole.
+Task<std::string> join_answers(std::vector<std::string> answers, size_t bytes) {
+  constexpr size_t copied_bytes_per_work = 128;
+  std::string text = "[";
+  text.reserve(bytes + 2);
+  Slicer slicer;
+  for (std::string& answer : answers) {
+    co_await slicer.after(answer.size() / copied_bytes_per_work);
+    if (text.size() > 1) text += ',';
+    text += std::exchange(answer, {});
+  }
+  text += "]\n";
+  co_return text;
 }
 
 }  // namespace
@@ -120,22 +136,23 @@ Task<HttpResponse> Server::answer(HttpRequest request, ledgers::Caller caller) {
     co_return HttpResponse::json(status, to_text(answered) + "\n");
   }
   if (batch->size() > batch_max) co_return HttpResponse::text(413, "too many calls in one batch\n");
-  std::string answers = "[";
+  std::vector<std::string> answers;
+  size_t bytes = 1;
   for (Json& each : *batch) {
-    if (answers.size() > 1) answers += ',';
+    std::string& text = answers.emplace_back();
     // The request itself was counted for the first call.
     const Status counted = &each == batch->begin() ? Status() : caller.count_request();
     if (!counted) {
-      answers += to_text(answer_to(each, refuse(Code::misc, "{}", counted.error().message)));
-    } else if (answers.size() > batch_answers_bytes_max) {
-      answers += to_text(answer_to(each, refuse(Code::misc, "the answers of the batch are too large: ask for less")));
+      text = to_text(answer_to(each, refuse(Code::misc, "{}", counted.error().message)));
+    } else if (bytes > batch_answers_bytes_max) {
+      text = to_text(answer_to(each, refuse(Code::misc, "the answers of the batch are too large: ask for less")));
     } else {
-      answers += to_text(co_await answer_one(each, wallet_name, caller, status));
+      text = to_text(co_await answer_one(each, wallet_name, caller, status));
       co_await long_turn();  // most calls never wait
     }
+    bytes += text.size() + 1;
   }
-  answers += "]\n";
-  co_return HttpResponse::json(200, std::move(answers));
+  co_return HttpResponse::json(200, co_await join_answers(std::move(answers), bytes));
 }
 
 /// Bitcoin Core 27 answers as JSON-RPC 1.0 does, whatever version the request names.
