@@ -61,6 +61,7 @@ class Connection final : Rounds::Client {
     while (serving) serving = co_await with_deadline(lease_end(), serve_run());
     // What is unsent could make the client believe for longer that its session lives.
     if (!serving && serving.error().code == ErrorCode::timeout) pipeline_.close();
+    co_await server_.rounds.leave_in_slices(number_);
   }
 
  private:
@@ -244,22 +245,16 @@ class Connection final : Rounds::Client {
     if (std::cmp_greater(replies.replies_size(), asked_)) return fail(ErrorCode::corrupt, "too many replies");
     for (const proto::Reply& each : replies.replies()) {
       for (const proto::Change& missed : each.missed()) take_event(missed);
-      const bool has_room = set_watches(each);
+      const Code code{each.code()};
       const Op op = arrived_.front().request.op;
       const bool restores_watches = op == Op::set_watches || op == Op::set_watches2;
       // Clients ignore an error of setWatches, and would wait for their events for ever.
-      if (!has_room && restores_watches) return connection_ends("there is no room for the client's watches");
+      if (code != Code::ok && restores_watches) return connection_ends("there is no room for the client's watches");
       // A client may send its watches in many requests. If it reconnects between them, it needs its old zxid.
       if (!restores_watches) zxid_ = zxid;
-      reply(has_room ? Code{each.code()} : Code::system_error, each.body());
+      reply(code, each.body());
     }
     return {};
-  }
-
-  bool set_watches(const proto::Reply& read) {
-    return std::ranges::all_of(read.watches(), [this](const proto::Reply::Watch& watch) {
-      return server_.rounds.watches().add(number_, static_cast<WatchKind>(watch.kind()), watch.path());
-    });
   }
 
   /// The first request, which is local or not permitted.

@@ -12,12 +12,7 @@ constexpr Duration round_limit_least = 500ms, round_limit_most = 2s;
 constexpr Duration round_again_after = 10ms;
 constexpr Duration change_wait_limit = 5s, change_wait_again_after = 100ms;
 constexpr uint64_t watch_work = 5;
-
-size_t count_watches(const proto::Replies& replies) {
-  size_t count = 0;
-  for (const proto::Reply& reply : replies.replies()) count += static_cast<size_t>(reply.watches_size());
-  return count;
-}
+constexpr size_t watches_removed_at_once = 4096;
 
 }  // namespace
 
@@ -29,6 +24,11 @@ Watches::Watcher Rounds::join(Client& client) {
 void Rounds::leave(Watches::Watcher client) {
   clients_.erase(client);
   watches_.remove_all(client);
+}
+
+Task<void> Rounds::leave_in_slices(Watches::Watcher client) {
+  clients_.erase(client);
+  while (watches_.remove_some(client, watches_removed_at_once)) co_await long_turn();
 }
 
 void Rounds::ask(Watches::Watcher client, proto::Reads reads) {
@@ -68,7 +68,7 @@ Task<bool> Rounds::run_round(Duration limit) {
   const std::vector<Watches::Watcher> askers = fill(question);
   const Instant asked = asking_.executor().now();
   const bool was_behind = std::exchange(is_behind_, false);
-  const Result<proto::Answer> answer = co_await group_.ask(question, asked + limit);
+  Result<proto::Answer> answer = co_await group_.ask(question, asked + limit);
   const int answered = answer ? std::min(answer->replies_size(), question.reads_size()) : 0;
   for (int i = question.reads_size() - 1; i >= answered; --i)
     orders_.push_front({.client = askers[i], .reads = std::move(*question.mutable_reads(i))});
@@ -79,9 +79,17 @@ Task<bool> Rounds::run_round(Duration limit) {
   deliver_changes(*answer);
   Slicer slicer;
   for (int i = 0; i < answered; ++i) {
+    // No change is delivered while this gives way, but the client may leave.
+    for (proto::Reply& reply : *answer->mutable_replies(i)->mutable_replies())
+      for (const proto::Reply::Watch& watch : reply.watches()) {
+        co_await slicer.after(watch_work);
+        if (!clients_.contains(askers[i])) break;
+        if (watches_.add(askers[i], static_cast<WatchKind>(watch.kind()), watch.path())) continue;
+        reply.set_code(std::to_underlying(Code::system_error));
+        break;
+      }
     if (const auto client = clients_.find(askers[i]); client != clients_.end())
       client->second->take_replies(answer->replies(i), zxid_, asked);
-    co_await slicer.after(watch_work * count_watches(answer->replies(i)));
   }
   if (watches_.size() > 0 && listening_.size() == 0) listening_.spawn(listen_for_changes());
   round_ended_.wake_all();
@@ -111,7 +119,7 @@ void Rounds::deliver_changes(const proto::Answer& answer) {
       if (watches_.has_any(number)) client->drop();
   for (const proto::Change& change : answer.changes())
     for (const Watches::Watcher watcher : watches_.fire(EventType{change.type()}, change.path()))
-      clients_.at(watcher)->take_event(change);
+      if (const auto client = clients_.find(watcher); client != clients_.end()) client->second->take_event(change);
   zxid_ = answer.head().zxid();
 }
 

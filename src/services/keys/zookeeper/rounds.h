@@ -15,6 +15,7 @@ class Rounds {
   class Client {
    public:
     /// The answer to ask(). The leader has renewed the session at `asked` or later, unless the replies say otherwise.
+    /// Their watches are set. A reply whose watches found no room has the code system_error.
     virtual void take_replies(const proto::Replies& replies, int64_t zxid, Instant asked) = 0;
     virtual void take_event(const proto::Change& change) = 0;
     /// The client's watches may have missed changes. It finds them when it reconnects.
@@ -33,12 +34,14 @@ class Rounds {
   Watches::Watcher join(Client& client);
   /// Removes the client's watches, and drops the answer that it waits for.
   void leave(Watches::Watcher client);
+  /// The same, for a client that may have many watches. If this is cancelled, leave() does the rest.
+  Task<void> leave_in_slices(Watches::Watcher client);
   /// Asks until a leader answers or the client leaves. One call of a client at a time.
   void ask(Watches::Watcher client, proto::Reads reads);
   void stop();
 
   const Clients& clients() const { return clients_; }
-  /// Watches may be added only within Client::take_replies().
+  /// Only a round may add watches.
   Watches& watches() { return watches_; }
   const Watches& watches() const { return watches_; }
 

@@ -61,18 +61,25 @@ bool Watches::has(Watcher watcher, WatcherType type, BytesView path) const {
 
 void Watches::remove(Watcher watcher, WatcherType type, BytesView path) { clear_kinds(watcher, path, kinds_of(type)); }
 
-void Watches::remove_all(Watcher watcher) {
-  const auto watched = watchers_.extract(watcher);
-  if (watched.empty()) return;
-  bytes_ -= watched.mapped().bytes;
-  size_ -= watched.mapped().paths.size();
+bool Watches::remove_some(Watcher watcher, size_t paths_max) {
+  const auto found = watchers_.find(watcher);
+  if (found == watchers_.end()) return false;
+  Watched& watched = found->second;
   // Both are in the order of paths, so the next place is often the wanted one.
   auto place = paths_.begin();
-  for (const BytesView path : watched.mapped().paths) {
+  for (size_t removed = 0; !watched.paths.empty(); ++removed) {
+    if (removed == paths_max) return true;
+    const BytesView path = *watched.paths.begin();
+    watched.paths.erase(watched.paths.begin());
+    watched.bytes -= path.size() + watch_overhead_bytes;
+    bytes_ -= path.size() + watch_overhead_bytes;
+    --size_;
     if (place->first != path) place = paths_.find(path);
     place->second.erase(watcher);
     place = place->second.empty() ? paths_.erase(place) : std::next(place);
   }
+  watchers_.erase(found);
+  return false;
 }
 
 std::set<Watches::Watcher> Watches::fire(EventType type, BytesView path) {

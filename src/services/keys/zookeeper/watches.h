@@ -20,7 +20,9 @@ class Watches {
   bool add(Watcher watcher, WatchKind kind, BytesView path);
   bool has(Watcher watcher, WatcherType type, BytesView path) const;
   void remove(Watcher watcher, WatcherType type, BytesView path);
-  void remove_all(Watcher watcher);
+  /// Removes the watches of so many paths at most. Says whether the watcher has more.
+  bool remove_some(Watcher watcher, size_t paths_max);
+  void remove_all(Watcher watcher) { remove_some(watcher, SIZE_MAX); }
   /// Who gets the event, each once. Removes the watches that fire once.
   std::set<Watcher> fire(EventType type, BytesView path);
 

@@ -67,4 +67,16 @@ TEST(ZooKeeperWatches, AreBoundedForAConnectionAndForTheNode) {
   EXPECT_EQ(fill(connections), connection_watch_bytes_max);
 }
 
+TEST(ZooKeeperWatchRemoval, GoesOnAfterAWatchHasFired) {
+  Watches watches;
+  for (const char* path : {"/a", "/b", "/c", "/d"}) ASSERT_TRUE(watches.add(1, WatchKind::data, path));
+  ASSERT_TRUE(watches.add(2, WatchKind::data, "/b"));
+  EXPECT_TRUE(watches.remove_some(1, 2));
+  EXPECT_EQ(watches.fire(EventType::deleted, "/c").size(), 1U);
+  EXPECT_FALSE(watches.remove_some(1, 1));
+  EXPECT_FALSE(watches.has_any(1));
+  EXPECT_TRUE(watches.has(2, WatcherType::data, "/b"));
+  EXPECT_EQ(watches.size(), 1U);
+}
+
 }  // namespace asterism::keys::zookeeper::watches_test
