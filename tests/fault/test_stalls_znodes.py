@@ -4,8 +4,6 @@ import contextlib
 import itertools
 import struct
 
-import pytest
-
 from stalls import CROWD, alone_and_in_a_crowd, measure
 from zookeeper import RawSession, jute
 
@@ -45,7 +43,6 @@ def test_the_largest_multis_and_their_children(watched):
         assert session.call(COUNT_CHILDREN, "/p") == (0, jute(children))
 
 
-@pytest.mark.xfail(reason="the entry holds the group of all znodes, on a busy machine for longer than clients wait")
 def test_the_end_of_a_session_with_the_most_ephemerals(watched):
     with RawSession(watched, 0) as session:
         create_all(session, multi_of(["/e"]))

@@ -18,6 +18,8 @@ class ChangeLog {
   void append(ChangeLog later);
   /// No change has a higher zxid.
   int64_t latest() const { return changes_.empty() ? forgotten_through_ : changes_.back().zxid(); }
+  /// Whether it has forgotten a change with this zxid. Then it tells none of them.
+  bool has_forgotten(int64_t zxid) const { return zxid <= forgotten_through_; }
   /// Adds the changes behind the zxid to the answer, or says there that some are forgotten.
   void tell_after(int64_t zxid, proto::Answer& answer) const;
 

@@ -1,5 +1,7 @@
 #include "services/keys/zookeeper/draft.h"
 
+#include <algorithm>
+
 #include "engine/base/assert.h"
 #include "engine/base/work.h"
 #include "services/keys/zookeeper/limits.h"
@@ -73,6 +75,73 @@ Status Draft::remove(BytesView path, const proto::Znode& znode) {
   schedule_reaping(parent_of(path), *parent);
   note(EventType::deleted, path, znode);
   note(EventType::children_changed, parent_of(path), *parent);
+  return {};
+}
+
+Status Draft::remove_ephemerals(int64_t session) {
+  ASSERT(effects_.records.empty());
+  TRY(const std::vector<Bytes> paths, ephemerals_of(map_, session));
+  if (paths.empty()) return {};
+  const Bytes index = key::ephemerals(session).from;
+  for (const Bytes& path : paths) {
+    effects_.records.emplace_hint(effects_.records.end(), index + path, std::nullopt);
+    spend_work(1);
+  }
+  for (auto first = paths.begin(); first != paths.end();) {
+    const BytesView parent = parent_of(*first);
+    const auto end = std::find_if(first, paths.end(), [&](BytesView path) { return parent_of(path) != parent; });
+    TRY_STATUS(remove_ephemeral_siblings({first, end}));
+    first = end;
+  }
+  effects_.records[key::ephemeral_bytes(session)] = std::nullopt;
+  head().set_ephemerals(head().ephemerals() - paths.size());
+  head().set_znodes(head().znodes() - paths.size());
+  return {};
+}
+
+/// Visits the records of these children of `parent` in order, until one is missing.
+static Status visit_siblings(const OrderedMap& map, const proto::Znode& parent, std::span<const Bytes> paths,
+                             const OrderedMap::Visit& visit) {
+  // A step of a scan costs a small part of a lookup.
+  constexpr size_t scanned_paths_min = 64, children_per_path_max = 16;
+  if (paths.size() >= scanned_paths_min && parent.children() <= paths.size() * children_per_path_max) {
+    const key::Range children = key::children(parent_of(paths.front()));
+    return map.scan(key::znode(paths.front()), children.to, [&](BytesView record, BytesView stored) {
+      if (record.substr(children.from.size()) != name_of(paths.front())) return true;
+      paths = paths.subspan(1);
+      return visit(record, stored) && !paths.empty();
+    });
+  }
+  for (const Bytes& path : paths) {
+    const Bytes record = key::znode(path);
+    TRY(const std::optional<Bytes> stored, map.get(record));
+    if (!stored || !visit(record, *stored)) break;
+  }
+  return {};
+}
+
+/// The parent is read and written once. Ephemeral znodes have neither children nor timers.
+Status Draft::remove_ephemeral_siblings(std::span<const Bytes> paths) {
+  const BytesView parent_path = parent_of(paths.front());
+  TRY(std::optional<proto::Znode> parent, find(parent_path));
+  if (!parent) return fail(ErrorCode::corrupt, "the znode {} has no parent", paths.front());
+  auto behind = effects_.records.end();
+  auto path = paths.begin();
+  proto::Znode znode;
+  const auto remove_next = [&](BytesView record, BytesView stored) {
+    if (!znode.ParseFromArray(stored.data(), static_cast<int>(stored.size()))) return false;
+    behind = std::next(effects_.records.emplace_hint(behind, record, std::nullopt));
+    if (znode.data_bytes() > 0) put_data(*path, "");
+    note(EventType::deleted, *path++, znode);
+    note(EventType::children_changed, parent_path, *parent);
+    return true;
+  };
+  TRY_STATUS(visit_siblings(map_, *parent, paths, remove_next));
+  if (path != paths.end()) return fail(ErrorCode::corrupt, "the ephemeral znode {} is missing or malformed", *path);
+  parent->set_children(parent->children() - static_cast<uint32_t>(paths.size()));
+  parent->set_children_zxid(zxid());
+  put(parent_path, *parent);
+  schedule_reaping(parent_path, *parent);
   return {};
 }
 
@@ -152,6 +221,7 @@ Status Draft::index_ephemeral(BytesView path, int64_t session, bool exists) {
 }
 
 void Draft::note(EventType type, BytesView path, const proto::Znode& znode) {
+  if (effects_.changes.has_forgotten(zxid())) return;
   proto::Change change;
   change.set_zxid(zxid());
   change.set_type(std::to_underlying(type));

@@ -1,6 +1,8 @@
 // The changes of one command, which take effect together or are dropped.
 #pragma once
 
+#include <span>
+
 #include "services/keys/zookeeper/change_log.h"
 #include "services/keys/zookeeper/records.h"
 
@@ -34,6 +36,8 @@ class Draft {
   Status create(BytesView path, proto::Znode& znode, std::optional<BytesView> data, proto::Znode parent);
   /// The znode must have no children.
   Status remove(BytesView path, const proto::Znode& znode);
+  /// As remove() for each ephemeral znode of the session, in the order of their paths. The draft must have no changes.
+  Status remove_ephemerals(int64_t session);
   /// `znode` gets its new version.
   void set_data(BytesView path, proto::Znode& znode, std::optional<BytesView> data);
   void set_acl(BytesView path, proto::Znode& znode, Bytes acl);
@@ -47,6 +51,7 @@ class Draft {
 
  private:
   Result<std::optional<Bytes>> get(BytesView key) const;
+  Status remove_ephemeral_siblings(std::span<const Bytes> paths);
   void put(BytesView path, const proto::Znode& znode);
   void put_data(BytesView path, BytesView data);
   Status index_ephemeral(BytesView path, int64_t session, bool exists);

@@ -182,12 +182,7 @@ Result<proto::Outcome> Tree::write(const proto::Command::Write& wanted) {
 Result<proto::Outcome> Tree::end_session(int64_t id) {
   if (!sessions_.contains(id)) return proto::Outcome();  // it was closed while its expiry was in flight
   Draft draft = begin();
-  TRY(const std::vector<Bytes> paths, ephemerals_of(map_, id));
-  for (const Bytes& path : paths) {
-    TRY(const std::optional<proto::Znode> znode, draft.find(path));
-    if (!znode) return fail(ErrorCode::corrupt, "the ephemeral znode {} is missing", path);
-    TRY_STATUS(draft.remove(path, *znode));
-  }
+  TRY_STATUS(draft.remove_ephemerals(id));
   draft.put_session(id, nullptr);
   TRY_STATUS(commit(std::move(draft)));
   sessions_.erase(id);

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <random>
+#include <tuple>
 
 #include "services/keys/zookeeper/limits.h"
 #include "services/keys/zookeeper/path.h"
@@ -181,6 +182,26 @@ TEST_F(ZooKeeperTree, ClosingASessionDeletesItsEphemeralsOnly) {
   EXPECT_THAT(children("/"), ElementsAre("ada", "bob2", "zookeeper"));
   EXPECT_EQ(create(bob, "/late"), Code::session_expired);
   EXPECT_EQ(Code{attach(bob.caller.session(), "secret").code()}, Code::session_expired);
+}
+
+TEST_F(ZooKeeperTree, RemovesAllEphemeralsAsItRemovesEach) {
+  create(ada, "/c", CreateMode::container);
+  create(ada, "/c/b", CreateMode::container);
+  std::vector<Bytes> paths{"/a", "/c/a", "/c/b/x", "/c/b/y", "/c/c", "/c/d", "/d"};
+  // Enough siblings for a scan, and others between them.
+  for (int i = 100; i < 200; ++i) create(ada, paths.emplace_back(fmt::format("/e{}", i)) + "x");
+  for (const BytesView path : paths) ASSERT_EQ(create(ada, path, CreateMode::ephemeral), Code::ok);
+  ASSERT_EQ(code_of({.op = Op::set_data, .path = "/c/c", .data = "data", .version = any_version}), Code::ok);
+  Draft all(map, state->head(), now_ms), each(map, state->head(), now_ms);
+  ASSERT_TRUE(all.remove_ephemerals(ada.caller.session()));
+  for (const BytesView path : paths) ASSERT_TRUE(each.remove(path, each.find(path).value().value()));
+  const auto effects_of = [](Draft draft) {
+    const Draft::Effects effects = std::move(draft).finish();
+    proto::Answer told;
+    effects.changes.tell_after(0, told);
+    return std::tuple(effects.head.SerializeAsString(), effects.records, effects.reap_at_ms, told.SerializeAsString());
+  };
+  EXPECT_EQ(effects_of(std::move(all)), effects_of(std::move(each)));
 }
 
 TEST_F(ZooKeeperTree, ASessionMovesOnlyWithItsPassword) {
