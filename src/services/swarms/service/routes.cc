@@ -1,6 +1,7 @@
 #include "services/swarms/service/routes.h"
 
 #include <boost/json/parse.hpp>
+#include <boost/json/serialize.hpp>
 #include <ranges>
 
 #include "engine/base/ascii.h"
@@ -111,12 +112,12 @@ Instant SwarmRoutes::deadline() const { return context_.executor.now() + order_l
 std::vector<ServiceRoute> SwarmRoutes::routes() {
   using enum JsonMember::Type;
   const JsonRouter router(context_.http_guard, {.status_of = swarm_status_of});
-  const auto route = [&](JsonRoute where, Answer (SwarmRoutes::*handler)(Order)) {
+  const auto route = [&](JsonRoute where, auto handler) {
     where.members.push_back({"user", text});
     return router.route(std::move(where), [this, handler](JsonCall& call) {
       // With logins the folder's secret acts as the administrator, whichever user it names.
       if (context_.http_guard.on()) call.body.erase("user");
-      return (this->*handler)({std::move(call)});
+      return (this->*handler)(Order{std::move(call)});
     });
   };
   const JsonMember torrent{"torrent", text}, upload_rate{"upload_rate", number};
@@ -201,22 +202,25 @@ SwarmRoutes::Answer SwarmRoutes::list(Order order) {
   co_return json::object{{"torrents", std::move(torrents)}, {"trackers", std::move(trackers)}};
 }
 
-SwarmRoutes::Answer SwarmRoutes::show(Order order) {
+Task<Result<Bytes>> SwarmRoutes::show(Order order) {
   CO_TRY(const CatalogEntry entry, co_await find(order, Permission::describe));
   CO_TRY(StoredTorrent stored, co_await catalog_.read_torrent(entry.id, deadline()));
-  auto parse = [file = std::move(stored.metainfo)] { return parse_metainfo(file); };
-  CO_TRY(Metainfo metainfo, co_await run_computation(context_.compute, 100us, std::move(parse)));
-  metainfo.link.trackers = catalog_.link_of(entry).value_or(Magnet()).trackers;
+  std::vector<std::string> trackers = catalog_.link_of(entry).value_or(Magnet()).trackers;
   if (order.body.contains("member")) {
     if (order.sender && !order.sender->rights().superuser)
       co_return fail(ErrorCode::unauthorized, "only a superuser may see a member's key");
     const auto member = std::ranges::find(catalog_.view().members, order.text("member"), &TrackerMember::name);
     if (member == catalog_.view().members.end()) co_return fail(ErrorCode::not_found, "the tracker has no such member");
     // On loopback, libtorrent announces only to paths that begin with /announce.
-    metainfo.link.trackers = catalog_.own_trackers("");
-    for (std::string& url : metainfo.link.trackers) url += "?passkey=" + member->key;
+    trackers = catalog_.own_trackers("");
+    for (std::string& url : trackers) url += "?passkey=" + member->key;
   }
-  co_return describe(metainfo);
+  auto write = [file = std::move(stored.metainfo), urls = std::move(trackers)]() -> Result<Bytes> {
+    TRY(Metainfo metainfo, parse_metainfo(file));
+    metainfo.link.trackers = urls;
+    return json::serialize(describe(metainfo));
+  };
+  co_return co_await run_computation(context_.compute, 100us, std::move(write));
 }
 
 SwarmRoutes::Answer SwarmRoutes::make(Order order) {

@@ -28,7 +28,7 @@ class SwarmRoutes {
   };
 
   Answer list(Order order);
-  Answer show(Order order);
+  Task<Result<Bytes>> show(Order order);
   Answer make(Order order);
   Answer making(Order order);
   Answer get(Order order);
