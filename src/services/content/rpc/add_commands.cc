@@ -1,4 +1,5 @@
 // `add`: turns an upload into UnixFS.
+#include "engine/runtime/slices.h"
 #include "services/content/rpc/add_options.h"
 #include "services/content/rpc/call.h"
 #include "services/content/unixfs/tree_importer.h"
@@ -27,6 +28,7 @@ class Adder {
       CO_TRY(const std::optional<Part> part, co_await call_.upload.next_part());
       if (!part) break;
       CO_TRY_STATUS(co_await add_part(*part));
+      co_await slicer_.after(entry_work);
     }
     if (!tree_ && !wraps_) co_return fail(ErrorCode::invalid_argument, "expected a file argument");
     if (!tree_) open_tree("");
@@ -39,6 +41,7 @@ class Adder {
  private:
   static constexpr size_t held_bytes_max = 64 << 20;  // a client that reads only after its upload stalls beyond this
   static constexpr Duration progress_every = 100ms;
+  static constexpr uint64_t entry_work = 100;  // a small file that has arrived waits for nothing
 
   Task<Status> add_part(const Part& part) {
     CO_TRY(const std::vector<std::string> segments, split_path(part.path));
@@ -108,6 +111,7 @@ class Adder {
       CO_TRY(std::optional<UnixfsEntry> directory, co_await tree_->next_directory());
       if (!directory) break;
       CO_TRY_STATUS(co_await report(std::move(*directory), {}));
+      co_await slicer_.after(entry_work);
     }
     if (stores_ && call_.options.flag("pin", true))
       for (const UnixfsEntry& root : tree_->roots())
@@ -144,6 +148,7 @@ class Adder {
   std::string top_name_, previous_path_;
   std::vector<NewPin> pins_;
   Bytes held_lines_;
+  Slicer slicer_;
   Instant progress_sent_ = executor_.now();
 };
 

@@ -8,7 +8,7 @@ namespace {
 
 constexpr size_t unpacked_bytes_max = 2 << 20;
 constexpr size_t unflushed_bytes_max = 2 << 20;  // of the puts' encoding
-/// A command is applied without a pause, at some microseconds for each put and link.
+/// A command holds the group for some microseconds for each put and link.
 constexpr size_t command_bytes_max = 1 << 20, command_work_max = 1024;
 
 Status add_links(const Cid& cid, BytesView block, Linked& linked, std::map<Bytes, proto::Link*>& by_node) {

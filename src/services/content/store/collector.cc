@@ -66,6 +66,7 @@ Task<void> collect_in_background(Store& store, Duration kept) {
   constexpr Duration look_every = 1min;
   while (true) {
     co_await sleep_for(look_every);
+    co_await store.context().member.local_groups.between_entries(store.group().id());
     const WallTime before{store.context().clock.wall_now().us - kept / 1us};
     if (!store.context().clock.is_trusted() || !store.has_garbage(before)) continue;
     Status done = co_await collect_older(store, before, nullptr);

@@ -9,6 +9,8 @@ class ContentMachine final : public group::StoredMachine {
   ContentMachine(StateStore& store, ShardId group, const Defects& defects)
       : StoredMachine(store, group), defects_(defects) {}
 
+  bool gives_way() const override { return true; }
+  /// Outside an entry, only after LocalGroups::between_entries().
   ContentState state() { return {map_, defects_}; }
 
  protected:
@@ -23,11 +25,14 @@ class ContentMachine final : public group::StoredMachine {
   const Defects& defects_;
 };
 
-Result<Bytes> answer_with(ContentMachine& machine, BytesView bytes) {
+Task<Result<Bytes>> answer_with(Member& member, const ServiceGroup& group, Bytes bytes) {
+  const auto machine = group.machine<ContentMachine>();
+  co_await member.local_groups.between_entries(group.id());
+  if (group.machine<ContentMachine>() != machine) co_return fail(ErrorCode::not_leader, "its replica has ended");
   proto::Question question;
-  TRY_STATUS(parse_record(bytes, question));
-  TRY(const proto::Answer answer, machine.state().answer(question));
-  return answer.SerializeAsString();
+  CO_TRY_STATUS(parse_record(bytes, question));
+  CO_TRY(const proto::Answer answer, machine->state().answer(question));
+  co_return answer.SerializeAsString();
 }
 
 }  // namespace
@@ -40,7 +45,7 @@ Store::Store(ServiceContext& context)
           [&context](StateStore& store, ShardId id) {
             return std::make_shared<ContentMachine>(store, id, context.defects);
           },
-          [this](const Bytes& question) { return finished(answer_with(*group_.machine<ContentMachine>(), question)); }),
+          [this](Bytes question) { return answer_with(context_.member, group_, std::move(question)); }),
       tasks_(context.executor) {}
 
 std::string Store::pack_path(uint64_t pack) {
