@@ -13,6 +13,8 @@ namespace {
 
 constexpr Duration route_limit = 15s, call_limit = 30s, inspect_limit = 1s, target_limit = 3s;
 constexpr Duration listen_limit = 1s, listen_again_after = 100ms;
+/// From here on JSON is read and written in slices.
+constexpr size_t large_body_bytes = 8 << 10, large_outcome_weight = 256 << 10;
 
 int application_status_of(const Error& error) {
   using enum ErrorCode;
@@ -104,7 +106,8 @@ Task<Result<Bytes>> Routes::serve(const Action& action, JsonCall& call) {
   Asked asked{.user = call.sender ? call.sender->role() : "", .name = {}, .body = {}};
   // The router has read fractions and large integers inexactly.
   Result<Term> body;
-  co_await in_slices([&] { body = term_from_json(call.request.body); });
+  co_await in_slices_if(call.request.body.size() >= large_body_bytes,
+                        [&] { body = term_from_json(call.request.body); });
   if (!node_) co_return fail(ErrorCode::unavailable, "this node runs no applications");
   CO_TRY(asked.body, std::move(body));
   if (!call.request.query.empty()) co_return fail(ErrorCode::invalid_argument, "{}", no_plain_object);
@@ -119,7 +122,8 @@ Task<Result<Bytes>> Routes::serve(const Action& action, JsonCall& call) {
   if (action.path != "call") co_return term_to_json(outcome);
   // Scripts may compare this answer as text, so its notation is part of the released interface.
   Result<std::string> json;
-  co_await in_slices([&] { json = term_to_exact_json(outcome, FloatNotation::scientific); });
+  co_await in_slices_if(outcome.weight() >= large_outcome_weight,
+                        [&] { json = term_to_exact_json(outcome, FloatNotation::scientific); });
   if (!json) co_return fail(json.error().code, "the call has returned, but {}", json.error().message);
   co_return json;
 }
