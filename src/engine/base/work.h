@@ -11,6 +11,8 @@ namespace asterism {
 
 /// What one unit of work takes, roughly.
 inline constexpr Duration work_unit = std::chrono::nanoseconds(100);
+/// The units for copying so many bytes into new memory.
+constexpr uint64_t work_of_copy(uint64_t bytes) { return bytes / 128; }
 
 /// Work that can be suspended: a Fiber (engine/runtime/fiber.h). The functions say whether it is still wanted.
 class SuspendableWork {

@@ -8,8 +8,6 @@
 
 namespace asterism {
 
-constexpr size_t copied_bytes_per_work = 128;
-
 GroupMachine::GroupMachine(const Context& context)
     : context_(context), stored_(context.store, context.id), service_map_(stored_, Bytes(group_set::service_prefix)) {
   ASSERT(context.number < context.groups || context.has_node_groups);
@@ -30,7 +28,7 @@ Result<Bytes> GroupMachine::apply(const group::Entry& entry) {
   if (entry.bytes().size() > much_memory_bytes) claim_much_memory();
   group_set::Entry parsed;
   TRY_STATUS(group_set::parse(entry.bytes(), parsed));
-  spend_work(entry.bytes().size() / copied_bytes_per_work);
+  spend_work(work_of_copy(entry.bytes().size()));
   applying_ = {.index = entry.index.value,
                .time = {parsed.time_us()},
                .level = std::max(parsed.level(), stamped_entries_feature_level - 1),
@@ -76,9 +74,10 @@ Bytes GroupMachine::take_all(const group_set::Batch& batch) {
     if (outcome)
       if (Status fits = group_set::check_size("the command took effect, but its outcome", *outcome); !fits)
         outcome = fail(fits.error());
-    bytes += outcome ? outcome->size() : outcome.error().message.size();
+    const size_t outcome_bytes = outcome ? outcome->size() : outcome.error().message.size();
+    bytes += outcome_bytes;
     group_set::add_outcome(reply, std::move(outcome));
-    const bool is_stopped = !spend_work(1);
+    const bool is_stopped = !spend_work(1 + work_of_copy(outcome_bytes));
     if (bytes >= group_set::entry_bytes_wanted || applying_->ends_batch || is_stopped) break;
   }
   return reply.SerializeAsString();

@@ -86,6 +86,7 @@ Task<Result<Bytes>> Server::serve_entry(uint32_t number, Bytes entry, Instant de
   CO_TRY(Bytes reply, co_await commit_entry(member_, leader->context_.id, std::move(entry), deadline));
   Reply position;
   position.set_index(leader->stored_.applied().value);
+  if (reply.size() > large_message_bytes) co_await long_turn();
   position.AppendToString(&reply);
   co_return reply;
 }

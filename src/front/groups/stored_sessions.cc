@@ -1,5 +1,6 @@
 #include "front/groups/stored_sessions.h"
 
+#include "engine/base/work.h"
 #include "engine/cluster/defects.h"
 #include "front/groups/group_set_format.h"
 
@@ -21,6 +22,7 @@ Result<std::optional<Bytes>> StoredSessions::apply_once(const BatchId& batch, ui
   }
 
   Bytes outcomes = execute();
+  spend_work(work_of_copy(outcomes.size()));
   session.set_sequence(batch.sequence);
   session.set_used(index);
   TRY_STATUS(map_.write(std::move(session_key), session.SerializeAsString()));

@@ -8,7 +8,7 @@
 
 namespace asterism {
 
-/// As boost::json::parse(), and a long text in slices. Its values then lie in one arena, which is freed at once with
+/// As boost::json::parse(), and a long text in slices. Its values then lie in one arena, which is freed with
 /// the last of them and of their copies: keep none beyond the request.
 Task<boost::json::value> parse_json_body(BytesView text, boost::json::error_code& error);
 

@@ -9,7 +9,7 @@ namespace asterism::keys {
 
 namespace {
 
-constexpr size_t answers_bytes_wanted = 512 << 10, cleared_at_once = 10'000, copied_bytes_per_work = 128;
+constexpr size_t answers_bytes_wanted = 512 << 10, cleared_at_once = 10'000;
 
 Status parse(BytesView bytes, google::protobuf::MessageLite& message) {
   if (message.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) return {};
@@ -56,7 +56,7 @@ Status Machine::schedule_tidying() {
 Result<Bytes> Machine::take(BytesView command) {
   proto::Entry entry;
   TRY_STATUS(parse(command, entry));
-  spend_work(command.size() / copied_bytes_per_work);
+  spend_work(work_of_copy(command.size()));
   if (entry.has_restore()) return take_restore(entry.restore());
   TRY_STATUS(check_whole());
   const uint64_t version = head_.version;

@@ -26,6 +26,8 @@ void Reply::line(char type, BytesView text) {
 
 void Reply::sized(char type, BytesView prefix, BytesView bytes) {
   head(type, static_cast<int64_t>(prefix.size() + bytes.size()));
+  // The line's end would otherwise cause a second copy of a large value.
+  if (bytes.size() > out_.capacity()) out_.reserve(out_.size() + prefix.size() + bytes.size() + 2);
   out_.append(prefix).append(bytes).append("\r\n");
 }
 

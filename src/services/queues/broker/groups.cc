@@ -6,8 +6,6 @@
 
 namespace asterism::queues {
 
-constexpr size_t copied_bytes_per_work = 128;
-
 class QueueGroups::Machine final : public GroupMachine, Queues::Effects {
  public:
   Machine(const Context& context, WaitQueue& caretaker_news)
@@ -20,7 +18,7 @@ class QueueGroups::Machine final : public GroupMachine, Queues::Effects {
  private:
   Result<Bytes> take(BytesView bytes) override {
     TRY(const auto command, parsed<proto::Command>(bytes));
-    spend_work(bytes.size() / copied_bytes_per_work);
+    spend_work(work_of_copy(bytes.size()));
     TRY(const proto::Outcome outcome, queues.take(command));
     return outcome.SerializeAsString();
   }

@@ -38,12 +38,11 @@ Json answer_to(const Json& request, Outcome<Json> outcome) {
 
 /// `bytes`: of the answers, with one separator for each. A text that grew with them would be moved as a whole.
 Task<std::string> join_answers(std::vector<std::string> answers, size_t bytes) {
-  constexpr size_t copied_bytes_per_work = 128;
   std::string text = "[";
   text.reserve(bytes + 2);
   Slicer slicer;
   for (std::string& answer : answers) {
-    co_await slicer.after(answer.size() / copied_bytes_per_work);
+    co_await slicer.after(work_of_copy(answer.size()));
     if (text.size() > 1) text += ',';
     text += std::exchange(answer, {});
   }
