@@ -1,5 +1,8 @@
 #include "services/tables/replica/mutation.h"
 
+#include <algorithm>
+#include <functional>
+
 #include "engine/base/assert.h"
 #include "engine/base/hash.h"
 
@@ -37,13 +40,19 @@ void Mutation::append(const Mutation& later) {
   count_ += later.count_;
 }
 
+/// Whether each collection is deleted once at most, and before its elements, as an assignment does it.
+static bool has_merged_collections(const Row& row) {
+  const auto repeated = std::ranges::adjacent_find(row.collections, std::greater_equal(), &CollectionDeletion::column);
+  return repeated == row.collections.end() && std::ranges::none_of(row.cells, std::bind_front(&Row::hides, &row));
+}
+
 /// As merging leaves it: a row that is the only version of itself is stored and read as it came.
 void Mutation::add_version(Place place, BytesView clustering, const Row& row) {
   ByteWriter out(bytes_);
   out.u8(static_cast<uint8_t>(place));
   out.sized(clustering);
   const size_t begin = bytes_.size();
-  if (row.deletion.none() && row.collections.empty())
+  if (row.deletion.none() && (row.collections.empty() || has_merged_collections(row)))
     encode_row(row, bytes_);
   else
     encode_row(merge_rows(Row(), row), bytes_);
@@ -86,12 +95,11 @@ Status MutationView::take(BytesView bytes) {
 
 Result<MutationView> MutationView::decode(BytesView bytes) {
   TRY(MutationView view, split(bytes));
-  Row row;
   for (const Change& change : view.changes) {
     if (change.place == Place::head) {
       TRY(auto head, decode_head(change.value));
     } else {
-      TRY_STATUS(decode_row(change.value, row));
+      TRY_STATUS(check_row(change.value));
     }
   }
   return view;

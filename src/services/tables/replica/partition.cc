@@ -196,6 +196,8 @@ Status merge_versions(BytesView key, const std::vector<BytesView>& versions, Byt
     encode_head(merged, out);
     return {};
   }
+  if (std::ranges::any_of(versions, [](BytesView version) { return version.size() >= large_row_bytes; }))
+    return merge_encoded_rows(versions, out);
   Row merged, next;
   for (BytesView version : versions) {
     TRY_STATUS(decode_row(version, next));

@@ -20,6 +20,8 @@ void ReadResultWriter::begin_partition(int64_t token, BytesView key, BytesView h
 
 void ReadResultWriter::add_row(BytesView clustering, BytesView row) {
   ASSERT(!row.empty());
+  // What follows a large row must not move it.
+  if (row.size() >= large_row_bytes) bytes_.reserve(bytes_.size() + row.size() + clustering.size() + usual_row_bytes);
   ByteWriter out(bytes_);
   out.sized(row);
   out.sized(clustering);

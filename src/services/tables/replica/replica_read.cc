@@ -281,7 +281,7 @@ Status ReplicaRead::read_store(const Bytes& from, const Bytes& to) {
       break;
     }
     TRY_STATUS(add_row(clustering, it.value()));
-    keeps = keeps && run.bytes() <= SliceCache::run_bytes_max;
+    keeps = keeps && run.bytes() + it.value().size() <= SliceCache::run_bytes_max;
     if (keeps) run.add(clustering, it.value());
   }
   TRY_STATUS(it.status());

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/base/work.h"
+
 namespace asterism::tables {
 
 // Encoding. Row: flags (1 marker, 2 deletion, 4 needs_marker), marker stamp, deletion, count of collections, each
@@ -76,6 +78,14 @@ static void get_stamp(ByteReader& in, Cell& cell) {
   if (cell.kind != Cell::Kind::live) cell.local_s = get_signed(in);
 }
 
+[[gnu::always_inline]] static inline void put_cell(PieceWriter& out, const Cell& cell) {
+  out.varint(cell.column);
+  out.u8(static_cast<uint8_t>(static_cast<uint8_t>(cell.kind) | (cell.has_path ? 4 : 0)));
+  put_stamp(out, cell);
+  if (cell.has_path) out.sized(cell.path);
+  if (cell.kind != Cell::Kind::tombstone) out.sized(cell.value);
+}
+
 void encode_row(const Row& row, Bytes& bytes) {
   PieceWriter out(bytes);
   out.u8(static_cast<uint8_t>((row.has_marker ? 1 : 0) | (row.deletion.none() ? 0 : 2) | (row.needs_marker ? 4 : 0)));
@@ -90,13 +100,7 @@ void encode_row(const Row& row, Bytes& bytes) {
     put_deletion(out, collection.deletion);
   }
   out.varint(row.cells.size());
-  for (const Cell& cell : row.cells) {
-    out.varint(cell.column);
-    out.u8(static_cast<uint8_t>(static_cast<uint8_t>(cell.kind) | (cell.has_path ? 4 : 0)));
-    put_stamp(out, cell);
-    if (cell.has_path) out.sized(cell.path);
-    if (cell.kind != Cell::Kind::tombstone) out.sized(cell.value);
-  }
+  for (const Cell& cell : row.cells) put_cell(out, cell);
 }
 
 static bool get_kind(uint8_t raw, Cell& cell) {
@@ -104,6 +108,72 @@ static bool get_kind(uint8_t raw, Cell& cell) {
   cell.kind = static_cast<Cell::Kind>(raw & 3);
   return true;
 }
+
+static Status malformed_row() { return fail(ErrorCode::corrupt, "a stored row is malformed"); }
+
+namespace {
+
+/// Reads an encoded row cell by cell: a decoded cell is several times as large as a small stored one.
+class CellReader {
+ public:
+  /// `row` becomes the row without its cells.
+  CellReader(BytesView bytes, Row& row) : in_(bytes) {
+    const uint8_t flags = in_.u8();
+    if (flags > 7) in_.fail();
+    row.needs_marker = (flags & 4) != 0;
+    row.has_marker = (flags & 1) != 0;
+    row.marker = {};
+    if (row.has_marker) {
+      if (!get_kind(in_.u8(), row.marker)) in_.fail();
+      get_stamp(in_, row.marker);
+    }
+    row.deletion = (flags & 2) != 0 ? get_deletion(in_) : DeletionTime();
+    row.collections.clear();
+    for (uint64_t left = get_count(); left > 0 && !in_.failed(); --left)
+      row.collections.push_back({.column = static_cast<uint32_t>(in_.varint()), .deletion = get_deletion(in_)});
+    row.cells.clear();
+    left_ = get_count();
+  }
+
+  /// Goes to the next cell. False after the last one, and at a malformed one.
+  [[gnu::always_inline]] bool next() {
+    if (left_ == 0) return false;
+    --left_;
+    Cell cell;
+    cell.column = static_cast<uint32_t>(in_.varint());
+    const uint8_t kind = in_.u8();
+    if (kind > 7 || !get_kind(kind, cell)) in_.fail();
+    cell.has_path = (kind & 4) != 0;
+    get_stamp(in_, cell);
+    if (cell.has_path) cell.path = in_.sized();
+    if (cell.kind != Cell::Kind::tombstone) cell.value = in_.sized();
+    if (std::exchange(has_cell_, true) && !before(cell_, cell)) in_.fail();
+    cell_ = cell;
+    return !in_.failed();
+  }
+  const Cell& cell() const { return cell_; }
+  uint64_t cells_left() const { return left_; }
+  /// Checks the rest of the row. Errors: corrupt.
+  Status finish() {
+    while (next()) {
+    }
+    return in_.failed() || !in_.at_end() ? malformed_row() : Status();
+  }
+
+ private:
+  uint64_t get_count() {
+    const uint64_t count = in_.varint();
+    if (count > in_.remaining()) in_.fail();
+    return in_.failed() ? 0 : count;
+  }
+
+  ByteReader in_;
+  uint64_t left_ = 0;
+  Cell cell_;
+  bool has_cell_ = false;
+};
+
+}  // namespace
 
 Result<bool> row_is_live(BytesView bytes, const DeletionTime& hidden_by, int64_t now_s,
                          std::span<const uint32_t> dropped) {
@@ -116,9 +186,16 @@ Result<bool> row_is_live(BytesView bytes, const DeletionTime& hidden_by, int64_t
     if (!in.failed() && marker.is_live(now_s) && !hidden_by.hides(marker.timestamp_us)) return true;
   }
   Row row;
-  TRY_STATUS(decode_row(bytes, row));
+  CellReader cells(bytes, row);
   row.hide(hidden_by);
-  return row.is_live(now_s, dropped);
+  bool is_live = row.is_live(now_s);
+  while (!is_live && !row.needs_marker && cells.next()) {
+    const Cell& cell = cells.cell();
+    const bool is_hidden = !hidden_by.none() && hidden_by.hides(cell.timestamp_us);
+    is_live = !is_hidden && cell.is_live(now_s) && std::ranges::find(dropped, cell.column) == dropped.end();
+  }
+  TRY_STATUS(cells.finish());
+  return is_live;
 }
 
 int64_t first_deletion_s(BytesView bytes) {
@@ -180,46 +257,18 @@ bool row_supersedes(BytesView older, BytesView newer) {
 }
 
 Status decode_row(BytesView bytes, Row& row) {
-  row.has_marker = false;
-  row.marker = {};
-  row.deletion = {};
-  row.collections.clear();
-  row.cells.clear();
-  ByteReader in(bytes);
-  const uint8_t flags = in.u8();
-  bool valid = flags <= 7;
-  row.needs_marker = (flags & 4) != 0;
-  if (flags & 1) {
-    row.has_marker = true;
-    valid &= get_kind(in.u8(), row.marker);
-    get_stamp(in, row.marker);
+  CellReader cells(bytes, row);
+  row.cells.reserve(cells.cells_left());
+  while (cells.next()) {
+    row.cells.push_back(cells.cell());
+    if (bytes.size() >= large_row_bytes) spend_work(1);
   }
-  if (flags & 2) row.deletion = get_deletion(in);
-  const uint64_t collections = in.varint();
-  if (collections > in.remaining()) in.fail();
-  for (uint64_t i = 0; i < collections && !in.failed(); ++i) {
-    CollectionDeletion collection;
-    collection.column = static_cast<uint32_t>(in.varint());
-    collection.deletion = get_deletion(in);
-    row.collections.push_back(collection);
-  }
-  const uint64_t cells = in.varint();
-  if (cells > in.remaining()) in.fail();
-  if (!in.failed()) row.cells.reserve(cells);
-  for (uint64_t i = 0; i < cells && !in.failed() && valid; ++i) {
-    Cell cell;
-    cell.column = static_cast<uint32_t>(in.varint());
-    const uint8_t kind = in.u8();
-    valid &= kind <= 7 && get_kind(kind, cell);
-    cell.has_path = (kind & 4) != 0;
-    get_stamp(in, cell);
-    if (cell.has_path) cell.path = in.sized();
-    if (cell.kind != Cell::Kind::tombstone) cell.value = in.sized();
-    valid &= row.cells.empty() || before(row.cells.back(), cell);
-    row.cells.push_back(cell);
-  }
-  if (in.failed() || !in.at_end() || !valid) return fail(ErrorCode::corrupt, "a stored row is malformed");
-  return {};
+  return cells.finish();
+}
+
+Status check_row(BytesView bytes) {
+  Row row;
+  return CellReader(bytes, row).finish();
 }
 
 bool same_place(const Cell& a, const Cell& b) {
@@ -245,6 +294,12 @@ bool Row::is_live(int64_t now_s, std::span<const uint32_t> dropped) const {
   return !needs_marker && std::ranges::any_of(cells, [&](const Cell& cell) {
     return cell.is_live(now_s) && std::ranges::find(dropped, cell.column) == dropped.end();
   });
+}
+
+bool Row::hides(const Cell& cell) const {
+  if (!deletion.none() && deletion.hides(cell.timestamp_us)) return true;
+  const auto found = std::ranges::lower_bound(collections, cell.column, {}, &CollectionDeletion::column);
+  return found != collections.end() && found->column == cell.column && found->deletion.hides(cell.timestamp_us);
 }
 
 void Row::hide(const DeletionTime& by) {
@@ -309,6 +364,54 @@ Row merge_rows(const Row& a, const Row& b) {
       return cell.column == collection.column && collection.deletion.hides(cell.timestamp_us);
     });
   return merged;
+}
+
+/// Appends the cells that hold and that the row's deletions leave. Returns their number.
+static uint64_t put_merged_cells(std::span<CellReader> versions, const Row& row, Bytes& bytes) {
+  const auto is_later = [](const CellReader* a, const CellReader* b) { return before(b->cell(), a->cell()); };
+  std::vector<CellReader*> heap;
+  for (CellReader& version : versions)
+    if (version.next()) heap.push_back(&version);
+  std::ranges::make_heap(heap, is_later);
+  const auto take_first = [&] {
+    std::ranges::pop_heap(heap, is_later);
+    const Cell cell = heap.back()->cell();
+    if (heap.back()->next())
+      std::ranges::push_heap(heap, is_later);
+    else
+      heap.pop_back();
+    return cell;
+  };
+  PieceWriter out(bytes);
+  uint64_t count = 0;
+  while (!heap.empty()) {
+    Cell cell = take_first();
+    while (!heap.empty() && same_place(cell, heap.front()->cell())) cell = reconcile(cell, take_first());
+    if (row.hides(cell)) continue;
+    put_cell(out, cell);
+    ++count;
+  }
+  return count;
+}
+
+Status merge_encoded_rows(std::span<const BytesView> versions, Bytes& out) {
+  std::vector<CellReader> readers;
+  readers.reserve(versions.size());
+  Row merged, next;  // without cells
+  size_t largest_bytes = 0;
+  for (const BytesView version : versions) {
+    readers.emplace_back(version, next);
+    merged = merge_rows(merged, next);
+    largest_bytes = std::max(largest_bytes, version.size());
+  }
+  out.reserve(out.size() + largest_bytes + large_row_bytes);
+  encode_row(merged, out);
+  const size_t count_at = out.size() - 1;  // of no cells so far
+  Bytes count;
+  ByteWriter(count).varint(put_merged_cells(readers, merged, out));
+  out.replace(count_at, 1, count);
+  for (CellReader& reader : readers) TRY_STATUS(reader.finish());
+  return {};
 }
 
 }  // namespace asterism::tables

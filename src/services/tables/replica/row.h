@@ -67,14 +67,20 @@ struct Row {
   bool empty() const { return !has_marker && deletion.none() && collections.empty() && cells.empty(); }
   /// Whether the row is visible at all, ignoring the columns `dropped`.
   bool is_live(int64_t now_s, std::span<const uint32_t> dropped = {}) const;
+  /// Whether its own deletion, or that of a collection, hides the cell.
+  bool hides(const Cell& cell) const;
   /// Takes out what `by` hides.
   void hide(const DeletionTime& by);
 };
 
 /// Cells must be in order, each place once. The encoding of equal rows is equal.
 void encode_row(const Row& row, Bytes& out);
-/// Views in `row` point into `bytes`. Errors: corrupt.
+/// From this size on, versions of a row are merged by merge_encoded_rows().
+inline constexpr size_t large_row_bytes = 16 << 10;
+/// Views in `row` point into `bytes`. It may give way if the row is large. Errors: corrupt.
 Status decode_row(BytesView bytes, Row& row);
+/// Fails where decode_row() does.
+Status check_row(BytesView bytes);
 /// Whether anything in it is live that `hidden_by` leaves, as Row::is_live. Errors: corrupt; it reads no further than
 /// it must.
 Result<bool> row_is_live(BytesView bytes, const DeletionTime& hidden_by, int64_t now_s,
@@ -114,5 +120,8 @@ bool row_supersedes(BytesView older, BytesView newer);
 
 /// What results when both versions have been written. Also drops what deletions of either hide in the other.
 Row merge_rows(const Row& a, const Row& b);
+/// Appends the encoding of what merge_rows() makes of all versions. It holds one cell of each at a time, and never
+/// gives way. Errors: corrupt.
+Status merge_encoded_rows(std::span<const BytesView> versions, Bytes& out);
 
 }  // namespace asterism::tables

@@ -91,6 +91,53 @@ TEST(MergeRows, IsCommutativeAssociativeAndIdempotent) {
   }
 }
 
+TEST(MergeEncodedRows, GivesWhatMergeRowsGives) {
+  for (unsigned seed = 0; seed < 5000; ++seed) {
+    std::mt19937 random(seed);
+    std::vector<Bytes> versions;
+    Row expected;
+    for (unsigned i = 0; i <= seed % 5; ++i) {
+      Row row = random_row(random);
+      row.needs_marker = random() % 8 == 0;
+      versions.push_back(encoded(row));
+      expected = merge_rows(expected, row);
+    }
+    std::vector<BytesView> views(versions.begin(), versions.end());
+    Bytes merged = "before";
+    ASSERT_TRUE(merge_encoded_rows(views, merged)) << seed;
+    ASSERT_EQ(merged, "before" + encoded(expected)) << seed;
+    views.back().remove_suffix(1 + random() % views.back().size());
+    ASSERT_FALSE(merge_encoded_rows(views, merged)) << seed;
+    ASSERT_FALSE(check_row(views.back())) << seed;
+  }
+}
+
+TEST(MergeEncodedRows, TakesManyCellsButNoneOutOfOrder) {
+  Row even, odd;
+  for (uint32_t column = 0; column < 20'000; ++column)
+    (column % 2 == 0 ? even : odd).cells.push_back(live(column, 1, "v"));
+  const Bytes key = partition_prefix(1, 1, "k") + static_cast<char>(Place::row);
+  Bytes merged;
+  ASSERT_TRUE(merge_versions(key, {encoded(even), encoded(odd)}, merged));
+  EXPECT_TRUE(merged == encoded(merge_rows(even, odd)));
+  std::swap(odd.cells[7], odd.cells[8]);
+  EXPECT_FALSE(merge_versions(key, {encoded(even), encoded(odd)}, merged));
+  EXPECT_FALSE(check_row(encoded(odd)));
+}
+
+TEST(RowIsLive, SaysWhatTheDecodedRowSays) {
+  for (unsigned seed = 0; seed < 5000; ++seed) {
+    std::mt19937 random(seed);
+    Row row = random_row(random);
+    row.needs_marker = seed % 7 == 0;
+    const Bytes bytes = encoded(row);
+    const DeletionTime by = seed % 4 == 3 ? DeletionTime() : DeletionTime{.timestamp_us = seed % 4};
+    const uint32_t dropped[] = {seed % 5};
+    row.hide(by);
+    ASSERT_EQ(row_is_live(bytes, by, 1, dropped).value(), row.is_live(1, dropped)) << seed;
+  }
+}
+
 TEST(RowSupersedes, SaysYesOnlyWhereMergingGivesTheNewer) {
   int yes = 0, plain = 0;
   for (unsigned seed = 0; seed < 40'000; ++seed) {
