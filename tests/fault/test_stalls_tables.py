@@ -105,7 +105,6 @@ def test_the_largest_batches(tables):
     assert tables.number("SELECT sum(v) FROM s.t") == 2 * count
 
 
-@pytest.mark.xfail(reason="a replica reads, and a coordinator merges, all cells of a row at once")
 def test_the_largest_set(tables):
     count = 400_000
     insert = tables.prepare("INSERT INTO s.t (k, c, e) VALUES (0, 0, ?)")

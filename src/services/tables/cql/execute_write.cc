@@ -54,7 +54,11 @@ class WriteRun {
       const auto& partitions = pages_.front().partitions;
       const tables::LivePartition* partition = partitions.empty() ? nullptr : &partitions.front();
       const bool has_row = partition != nullptr && !partition->rows.empty();
-      CO_TRY_STATUS(answer(builder.add_read(read, partition, has_row ? &partition->rows.front() : nullptr)));
+      const auto* row = has_row ? &partition->rows.front() : nullptr;
+      Status added;
+      co_await in_slices_if(has_row && row->row.size() >= tables::large_row_bytes,
+                            [&] { added = builder.add_read(read, partition, row); });
+      CO_TRY_STATUS(answer(std::move(added)));
     }
     Answer<void> applied;
     co_await in_slices([&] { applied = builder.apply(mutations_); });

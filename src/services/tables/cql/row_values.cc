@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "engine/base/work.h"
+
 namespace asterism::cql {
 
 using tables::Cell;
@@ -108,6 +110,7 @@ Status RowValues::set_row(const tables::LivePartition& partition, const tables::
 static void keep_latest_spellings(const DataType& by, std::vector<const Cell*>& cells, int64_t now_s) {
   std::vector<const Cell*> latest;
   for (const Cell* cell : cells) {
+    spend_work(1);
     if (!latest.empty() && compare(by, latest.back()->path, cell->path) == 0)
       latest.back() = &reconcile(*latest.back(), *cell);
     else
@@ -157,15 +160,19 @@ void RowValues::set_collection(const Column& column, std::span<const Cell> cells
   const TypeKind kind = column.type.kind();
   const bool spelled = kind != TypeKind::list && has_spellings(column.type.key());
   std::vector<const Cell*> live;
+  live.reserve(cells.size());
   for (const Cell& cell : cells) {
     if (spelled || cell.is_live(now_s)) live.push_back(&cell);
   }
   if (kind != TypeKind::list) {
     const DataType& by = column.type.key();
-    std::ranges::sort(live, [&](const Cell* a, const Cell* b) {
+    const auto is_less = [&](const Cell* a, const Cell* b) {
+      spend_work(1);
       const int order = compare(by, a->path, b->path);
       return order != 0 ? order < 0 : a->path < b->path;
-    });
+    };
+    // Cells are stored in the order of their bytes, which mostly is that of the type.
+    if (!std::ranges::is_sorted(live, is_less)) std::ranges::sort(live, is_less);
     if (spelled) keep_latest_spellings(by, live, now_s);
   }
   if (live.empty()) return;
@@ -182,6 +189,7 @@ void RowValues::set_collection(const Column& column, std::span<const Cell> cells
   };
   out.u32_be(static_cast<uint32_t>(live.size()));
   for (const Cell* cell : live) {
+    spend_work(1);
     if (kind != TypeKind::list) put(cell->path);
     if (kind != TypeKind::set) put(cell->value);
   }

@@ -29,6 +29,11 @@ Answer<void> check_mutation_size(const Mutation& mutation) {
   return invalid("Mutation of {} bytes is too large for the maximum size of {}", size, Mutation::max_bytes);
 }
 
+/// A vector that grows by itself moves all its cells without giving way.
+void make_room(std::vector<Cell>& cells, size_t more) {
+  if (cells.capacity() - cells.size() < more) cells.reserve(cells.size() + std::max(more, cells.size()));
+}
+
 void put_in_order(Row& row) {
   std::ranges::sort(row.collections, {}, &tables::CollectionDeletion::column);
   const auto in_order = [](const Cell& a, const Cell& b) { return !before(a, b); };
@@ -36,6 +41,7 @@ void put_in_order(Row& row) {
   std::ranges::sort(row.cells, tables::before, counting(std::identity()));
   // A statement that writes one place twice has written what merging would leave.
   std::vector<Cell> cells;
+  cells.reserve(row.cells.size());
   for (const Cell& cell : row.cells) {
     spend_work(1);
     if (!cells.empty() && same_place(cells.back(), cell)) {
@@ -368,7 +374,10 @@ Answer<void> WriteBuilder::change_collection(const ColumnChange& change, wire::V
     return {};
   }
   if (column.type.kind() == TypeKind::list) return remove_from_list(change, value.bytes, target);
-  for (const MaybeView& item : split_collection(change.value.type, value.bytes)) {
+  const auto items = split_collection(change.value.type, value.bytes);
+  make_room(target.row.cells, items.size());
+  for (const MaybeView& item : items) {
+    spend_work(1);
     Cell removed = tombstone(column);
     removed.has_path = true;
     removed.path = element_path(column, item.value_or(BytesView()));
@@ -445,6 +454,7 @@ void WriteBuilder::add_items(const ColumnChange& change, BytesView value, Target
   int64_t time_us = kind == TypeKind::list ? context_.list_time_us() : 0;
   // What is put in front gets negative times: the later, the further in front.
   if (change.kind == Kind::prepend) time_us = -time_us;
+  make_room(target.row.cells, (kind == TypeKind::map ? items.size() / 2 : items.size()) + changes_.size());
   for (size_t i = 0; i < items.size(); ++i) {
     spend_work(1);
     Cell made = cell(column);
@@ -473,7 +483,12 @@ std::vector<const Cell*> WriteBuilder::stored_cells(const Column& column, const 
 /// As the statement's earlier changes have left them.
 std::vector<Cell> WriteBuilder::list_elements(const Column& column, const Target& target) const {
   Row list;
-  for (const Cell* stored : stored_cells(column, target)) list.cells.push_back(*stored);
+  const std::vector<const Cell*> stored = stored_cells(column, target);
+  list.cells.reserve(stored.size());
+  for (const Cell* each : stored) {
+    spend_work(1);
+    list.cells.push_back(*each);
+  }
   for (const Cell& changed : target.row.cells)
     if (changed.column == column.id) list.cells.push_back(changed);
   put_in_order(list);
