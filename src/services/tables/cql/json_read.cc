@@ -6,6 +6,7 @@
 #include "engine/base/json_parser.h"
 #include "services/tables/language/duration.h"
 #include "services/tables/language/literal.h"
+#include "services/tables/language/vector_value.h"
 
 namespace asterism::cql {
 
@@ -91,28 +92,32 @@ class JsonConverter {
     if (tuple && array.size() < types.size()) return invalid("Tuple is missing items (expected {})", types.size());
     if (type.is_vector() && array.size() != type.dimension())
       return invalid("List had incorrect size: expected {} but given {}", type.dimension(), array.size());
-    std::vector<MaybeBytes> items;
-    items.reserve(array.size());
+    Bytes value;
+    if (type.is_collection()) ByteWriter(value).u32_be(static_cast<uint32_t>(array.size()));
     for (size_t i = 0; i < array.size(); ++i) {
-      TRY(MaybeBytes item, convert(types[i % types.size()], array[i]));
+      TRY(const MaybeBytes item, convert(types[i % types.size()], array[i]));
       if (!item && !tuple) return invalid("Invalid null element in {}", to_string(type.kind()));
-      items.push_back(std::move(item));
+      if (item && type.is_vector())
+        append_vector_element(type, *item, value);
+      else
+        append_item(item, value);
     }
-    return type.is_vector() ? join_vector(type, items) : join_collection(type.kind(), items);
+    return value;
   }
 
   Answer<Bytes> from_object(const DataType& type, const boost::json::object& object) const {
     if (type.is_user_type()) return from_fields(type, object);
     if (type.kind() != TypeKind::map) return unexpected_json(type, "a map");
-    std::vector<MaybeBytes> items;
+    Bytes map;
+    ByteWriter(map).u32_be(static_cast<uint32_t>(object.size()));
     for (const auto& member : object) {
-      TRY(Bytes key, from_string(type.key(), member.key()));
-      TRY(MaybeBytes value, convert(type.value(), member.value()));
+      TRY(const Bytes key, from_string(type.key(), member.key()));
+      TRY(const MaybeBytes value, convert(type.value(), member.value()));
       if (!value) return invalid("Invalid null value in map");
-      items.emplace_back(std::move(key));
-      items.push_back(std::move(value));
+      append_item(key, map);
+      append_item(value, map);
     }
-    return join_collection(TypeKind::map, items);
+    return map;
   }
 
   Answer<Bytes> from_fields(const DataType& type, const boost::json::object& object) const {

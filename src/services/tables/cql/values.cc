@@ -138,17 +138,19 @@ std::vector<MaybeView> split_collection(const DataType& type, BytesView value) {
   return items;
 }
 
-Bytes join_collection(TypeKind kind, std::span<const MaybeView> items) {
+void append_item(MaybeView item, Bytes& value) {
   constexpr uint32_t null_size = UINT32_MAX;
+  spend_work(1);
+  ByteWriter(value).u32_be(item ? static_cast<uint32_t>(item->size()) : null_size);
+  if (item) value.append(*item);
+}
+
+Bytes join_collection(TypeKind kind, std::span<const MaybeView> items) {
   Bytes value;
   ByteWriter out(value);
   const size_t count = kind == TypeKind::map ? items.size() / 2 : items.size();
   if (kind != TypeKind::tuple && kind != TypeKind::udt) out.u32_be(static_cast<uint32_t>(count));
-  for (const MaybeView& item : items) {
-    spend_work(1);
-    out.u32_be(item ? static_cast<uint32_t>(item->size()) : null_size);
-    if (item) out.raw(*item);
-  }
+  for (const MaybeView& item : items) append_item(item, value);
   return value;
 }
 

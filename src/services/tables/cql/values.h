@@ -61,6 +61,8 @@ Bytes join_collection(TypeKind kind, std::span<const MaybeView> items);
 Bytes join_collection(TypeKind kind, std::span<const MaybeBytes> items);
 /// The same for a vector. No item may be null.
 Bytes join_vector(const DataType& type, std::span<const MaybeBytes> items);
+/// One step of join_collection().
+void append_item(MaybeView item, Bytes& value);
 
 /// Removes null fields, other than the first, from the end of each tuple and user-defined type in a valid value. Equal
 /// values then have equal bytes, whether they were written before or after ALTER TYPE ADD.

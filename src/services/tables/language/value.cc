@@ -228,7 +228,23 @@ void append_element(ByteWriter& out, BytesView element) {
   out.raw(element);
 }
 
+Bytes normalize_list(const DataType& type, BytesView value) {
+  Elements in(value);
+  Bytes result;
+  result.reserve(value.size());
+  ByteWriter out(result);
+  out.u32_be(0);
+  int32_t count = 0;
+  for (; count < in.count() && !in.at_end(); ++count) {
+    spend_work(1);
+    append_element(out, normalize(type.element(), in.next()));
+  }
+  store_big_endian(result.data(), static_cast<uint32_t>(count));
+  return result;
+}
+
 Bytes normalize_collection(const DataType& type, BytesView value) {
+  if (type.kind() == TypeKind::list) return normalize_list(type, value);
   Elements in(value);
   std::vector<std::pair<Bytes, Bytes>> elements;
   elements.reserve(std::min(static_cast<size_t>(std::max(in.count(), 0)), value.size() / sizeof(int32_t)));
@@ -240,18 +256,20 @@ Bytes normalize_collection(const DataType& type, BytesView value) {
   }
   std::vector<size_t> order(elements.size());
   std::iota(order.begin(), order.end(), size_t{0});
-  if (type.kind() != TypeKind::list) {
-    auto by_key = [&](size_t a, size_t b) {
-      spend_work(1);
-      int difference = compare(type.key(), elements[a].first, elements[b].first);
-      return difference != 0 ? difference < 0 : a > b;
-    };
-    auto same_key = [&](size_t a, size_t b) { return compare(type.key(), elements[a].first, elements[b].first) == 0; };
-    // Of equal keys the last written comes first, and the first one stays.
-    std::sort(order.begin(), order.end(), by_key);
-    order.erase(std::unique(order.begin(), order.end(), same_key), order.end());
-  }
+  auto by_key = [&](size_t a, size_t b) {
+    spend_work(1);
+    int difference = compare(type.key(), elements[a].first, elements[b].first);
+    return difference != 0 ? difference < 0 : a > b;
+  };
+  auto same_key = [&](size_t a, size_t b) {
+    spend_work(1);
+    return compare(type.key(), elements[a].first, elements[b].first) == 0;
+  };
+  // Of equal keys the last written comes first, and the first one stays.
+  std::sort(order.begin(), order.end(), by_key);
+  order.erase(std::unique(order.begin(), order.end(), same_key), order.end());
   Bytes result;
+  result.reserve(value.size());
   ByteWriter out(result);
   out.u32_be(static_cast<uint32_t>(order.size()));
   for (size_t i : order) {
