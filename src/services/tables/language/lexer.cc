@@ -25,6 +25,7 @@ static_assert(std::is_sorted(keywords.begin(), keywords.end(),
                              [](const auto& a, const auto& b) { return a.word < b.word; }));
 
 constexpr size_t longest_keyword = 14;
+constexpr size_t scanned_bytes_per_work = 64;
 
 char lower(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; }
 bool is_letter(char c) { return lower(c) >= 'a' && lower(c) <= 'z'; }
@@ -81,8 +82,8 @@ std::string Token::content() const {
 }
 
 void Lexer::count_lines(size_t from, size_t to) {
-  for (size_t i = from; i < to; ++i) {
-    if (text_[i] != '\n') continue;
+  const std::string_view text = text_.substr(0, to);
+  for (size_t i = text.find('\n', from); i != std::string_view::npos; i = text.find('\n', i + 1)) {
     ++line_;
     line_start_ = i + 1;
   }
@@ -123,7 +124,6 @@ Token Lexer::take(Token token, Token::Kind kind, size_t size) {
   token.kind = kind;
   token.text = text_.substr(offset_, size);
   offset_ += token.text.size();
-  constexpr size_t scanned_bytes_per_work = 64;
   spend_work(1 + token.text.size() / scanned_bytes_per_work);
   return token;
 }
@@ -264,7 +264,8 @@ size_t Lexer::iso_duration_size() const {
 Token Lexer::number(Token token) {
   if (at(offset_) == '0' && lower(at(offset_ + 1)) == 'x') {
     size_t size = 2;
-    while (is_hex(at(offset_ + size))) ++size;
+    while (is_hex(at(offset_ + size)))
+      if (++size % scanned_bytes_per_work == 0) spend_work(1);
     return take(token, Token::Kind::blob, size);
   }
   if (size_t size = duration_size()) return take(token, Token::Kind::duration, size);

@@ -194,8 +194,16 @@ Result<Bytes> uuid(TypeKind kind, std::string_view text) {
 }
 
 Result<Bytes> blob(std::string_view text) {
-  Bytes bytes;
-  if (from_hex(text, bytes)) return bytes;
+  constexpr size_t piece_digits = 64 << 10, piece_work = 1000;
+  Bytes bytes, piece;
+  bytes.reserve(text.size() / 2);
+  bool is_valid = from_hex(text.substr(0, piece_digits), bytes);
+  for (size_t at = piece_digits; is_valid && at < text.size(); at += piece_digits) {
+    spend_work(piece_work);
+    is_valid = from_hex(text.substr(at, piece_digits), piece);
+    bytes += piece;
+  }
+  if (is_valid) return bytes;
   return fail(ErrorCode::invalid_argument, "cannot parse '{}' as hex bytes", text);
 }
 

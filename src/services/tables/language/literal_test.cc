@@ -31,6 +31,15 @@ struct Golden {
 };
 
 // The bytes are what the Python driver's cqltypes serializes.
+TEST(Literal, ALongBlobIsReadToItsEnd) {
+  Bytes bytes;
+  for (int i = 0; i < 100'000; ++i) bytes.push_back(static_cast<char>(i % 251));
+  const std::string text = "0x" + to_hex(bytes);
+  EXPECT_TRUE(from_text(TypeKind::blob, text).value() == bytes);
+  EXPECT_FALSE(from_text(TypeKind::blob, text + "a"));
+  EXPECT_FALSE(from_text(TypeKind::blob, text + text));
+}
+
 TEST(Literal, GoldenValues) {
   const Golden cases[] = {
       {"decimal", "0", "0000000000"},

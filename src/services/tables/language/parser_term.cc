@@ -1,6 +1,22 @@
+#include "engine/base/work.h"
 #include "services/tables/language/parser_impl.h"
 
 namespace asterism::cql {
+
+/// As emplace_back(), but it gives way while it moves many terms.
+static Term& add_term(std::vector<Term>& terms) {
+  constexpr size_t many_terms = 4096;
+  if (terms.size() == terms.capacity() && terms.size() >= many_terms) {
+    std::vector<Term> grown;
+    grown.reserve(2 * terms.size());
+    for (Term& term : terms) {
+      spend_work(1);
+      grown.push_back(std::move(term));
+    }
+    terms = std::move(grown);
+  }
+  return terms.emplace_back();
+}
 
 void Parser::combine(Term& left, char op, Term right) {
   Term whole;
@@ -153,7 +169,7 @@ bool Parser::integer_or_marker(std::optional<Term>& out) {
 bool Parser::term_list(std::vector<Term>& out, char close) {
   if (accept(close)) return true;
   do {
-    if (!term(out.emplace_back())) return false;
+    if (!term(add_term(out))) return false;
   } while (accept(','));
   return expect(close);
 }
@@ -165,21 +181,21 @@ bool Parser::braces(Term& out) {
   if (token_.is_name() && peek().is(':')) {
     out.kind = Term::Kind::udt;
     do {
-      if (!name(out.names.emplace_back()) || !expect(':') || !term(out.items.emplace_back())) return false;
+      if (!name(out.names.emplace_back()) || !expect(':') || !term(add_term(out.items))) return false;
     } while (accept(','));
     return expect('}');
   }
-  if (!term(out.items.emplace_back())) return false;
+  if (!term(add_term(out.items))) return false;
   if (accept(':')) {
     out.kind = Term::Kind::map;
-    if (!term(out.items.emplace_back())) return false;
+    if (!term(add_term(out.items))) return false;
     while (accept(',')) {
-      if (!term(out.items.emplace_back()) || !expect(':') || !term(out.items.emplace_back())) return false;
+      if (!term(add_term(out.items)) || !expect(':') || !term(add_term(out.items))) return false;
     }
     return expect('}');
   }
   while (accept(',')) {
-    if (!term(out.items.emplace_back())) return false;
+    if (!term(add_term(out.items))) return false;
   }
   return expect('}');
 }
