@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <set>
+#include <utility>
 
 #include "services/tables/cql/function.h"
 #include "services/tables/cql/plan_indexes.h"
@@ -68,6 +69,7 @@ class TableMaker {
           table_.name);
     }
     TRY_STATUS(types());
+    table_.columns.reserve(columns_.size());
     if (statement_.primary_keys == 0) {
       return invalid("No PRIMARY KEY specifed for table '{}' (exactly one required)", table_.name);
     }
@@ -81,17 +83,16 @@ class TableMaker {
       TRY_STATUS(add_key(name, ColumnKind::clustering));
     }
     TRY_STATUS(clustering_order());
-    for (const auto& [name, definition] : columns_) {
-      if (keys_.contains(name)) continue;
-      if (definition->is_static && statement_.clustering_key.empty()) {
+    for (const auto& [name, declared] : columns_) {
+      if (declared.is_key) continue;
+      if (declared.is_static && statement_.clustering_key.empty()) {
         return invalid(
             "Static columns are only useful (and thus allowed) if the table has at least one clustering column");
       }
-      Column column;
+      Column& column = table_.columns.emplace_back();
       column.name = name;
-      column.type = column_types_.at(name);
-      column.kind = definition->is_static ? ColumnKind::static_ : ColumnKind::regular;
-      table_.columns.push_back(std::move(column));
+      column.type = declared.type;
+      column.kind = declared.is_static ? ColumnKind::static_ : ColumnKind::regular;
     }
     TRY(table_.options, table_options(statement_.options, nullptr));
     TRY_STATUS(id());
@@ -99,13 +100,19 @@ class TableMaker {
   }
 
  private:
+  struct Declared {
+    DataType type;
+    bool is_static = false, is_key = false;
+  };
+
   Answer<void> types() {
     for (const ColumnDefinition& definition : statement_.columns) {
-      if (!columns_.emplace(definition.name, &definition).second) {
+      const auto [place, is_new] = columns_.try_emplace(definition.name);
+      if (!is_new) {
         return invalid("Duplicate column '{}' declaration for table '{}'", definition.name, table_.name);
       }
-      TRY(DataType type, column_type(definition, user_types_));
-      column_types_.emplace(definition.name, std::move(type));
+      TRY(place->second.type, column_type(definition, user_types_));
+      place->second.is_static = definition.is_static;
     }
     return {};
   }
@@ -114,11 +121,11 @@ class TableMaker {
     auto found = columns_.find(name);
     if (found == columns_.end())
       return invalid("Unknown column '{}' referenced in PRIMARY KEY for table '{}'", name, table_.name);
-    if (!keys_.insert(name).second) {
+    if (std::exchange(found->second.is_key, true)) {
       return invalid("Duplicate column '{}' in PRIMARY KEY clause for table '{}'", name, table_.name);
     }
-    const DataType& type = column_types_.at(name);
-    if (found->second->is_static) return invalid("Static column '{}' cannot be part of the PRIMARY KEY", name);
+    const DataType& type = found->second.type;
+    if (found->second.is_static) return invalid("Static column '{}' cannot be part of the PRIMARY KEY", name);
     if (type.is_collection() && !type.frozen())
       return invalid("Invalid non-frozen collection type {} for PRIMARY KEY column '{}'", type.to_string(), name);
     if (type.kind() == TypeKind::counter)
@@ -180,9 +187,7 @@ class TableMaker {
   const CreateTable& statement_;
   const tables::UserTypes& user_types_;
   tables::Table table_;
-  std::map<std::string, const ColumnDefinition*> columns_;
-  std::map<std::string, DataType> column_types_;
-  std::set<std::string> keys_;
+  std::map<std::string, Declared> columns_;
 };
 
 /// Makes the step of each kind of statement.

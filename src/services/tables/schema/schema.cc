@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <functional>
 #include <set>
 
 #include "engine/base/hash.h"
@@ -198,10 +199,12 @@ int64_t Table::number_option(const std::string& option, int64_t otherwise) const
 
 /// Columns in the order that Table promises.
 static void sort_columns(std::vector<Column>& columns) {
-  std::ranges::sort(columns, [](const Column& a, const Column& b) {
+  const auto is_before = [](const Column& a, const Column& b) {
     if (a.is_key() || b.is_key()) return std::tuple(a.kind, a.position) < std::tuple(b.kind, b.position);
     return std::tuple(a.kind, std::string_view(a.name)) < std::tuple(b.kind, std::string_view(b.name));
-  });
+  };
+  if (std::ranges::adjacent_find(columns, std::not_fn(is_before)) != columns.end())
+    std::ranges::sort(columns, is_before);
 }
 
 constexpr const char* simple_strategy = "SimpleStrategy";
