@@ -182,6 +182,8 @@ struct Coordinator::WriteState : Tally {
 
 Task<void> Coordinator::write_to(std::shared_ptr<WriteState> state, NodeId node, bool counts) {
   const WriteRules& rules = state->writes.rules;
+  if (state->writes.one.size() >= Mutation::large_bytes) [[unlikely]]
+    co_await long_turn();
   Status written;
   if (node == rules.stored_at) {
     written = Status();

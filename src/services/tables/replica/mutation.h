@@ -17,6 +17,8 @@ class Trace;
 class Mutation {
  public:
   static constexpr size_t max_bytes = 16 << 20;
+  /// From this size on, each step that copies a mutation takes a turn of its own.
+  static constexpr size_t large_bytes = 1 << 20;
 
   Mutation(uint32_t table, int64_t token, BytesView partition_key);
   // What a row or head hides of itself is left out: merging it alone changes nothing.

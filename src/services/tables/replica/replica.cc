@@ -18,7 +18,7 @@ enum class ReplicaRecord : uint8_t {
   shared = 6,  // payload: pairs of keys; see note_shared()
 };
 
-constexpr size_t apply_batch_bytes = 1 << 20;
+constexpr size_t apply_batch_bytes = 256 << 10;  // of the smallest rows, that takes 10 ms
 constexpr size_t wal_segments_kept = 3;
 constexpr size_t prefetched_records = 16;
 
@@ -176,6 +176,21 @@ Task<Status> Replica::append(uint8_t kind, Bytes payload, Durability durability)
   co_return co_await done.receive();
 }
 
+Replica::RoomTicket::RoomTicket(Replica& replica)
+    : replica_(replica), place_(replica.room_tickets_.insert(replica.room_tickets_.end(), this)) {}
+
+Replica::RoomTicket::~RoomTicket() {
+  replica_.room_tickets_.erase(place_);
+  replica_.room_changed_.wake_all();
+}
+
+Task<void> Replica::RoomTicket::wait(uint64_t bytes) const {
+  while (replica_.room_tickets_.front() != this || !replica_.has_room(bytes)) {
+    co_await replica_.room_changed_.wait();
+    co_await long_turn();  // the write before this one has had the loop
+  }
+}
+
 void Replica::expect_stored() {
   if (waiting_ || full_ || pending_.empty() || failure_) return;
   waiting_ = true;
@@ -186,7 +201,8 @@ void Replica::expect_stored() {
   });
 }
 
-/// Applies what the log has stored, in its order, many records with one write of the store.
+/// Applies what the log has stored, in its order, many records with one write of the store. It gives way after a full
+/// batch.
 void Replica::apply_stored() {
   const bool all = wal_ == nullptr || options_.defects.has(defect::acknowledge_before_durable);
   while (!pending_.empty() && !failure_) {
@@ -202,6 +218,7 @@ void Replica::apply_stored() {
       last = next.position;
     }
     if (taken == 0) break;
+    const bool gives_way = !all && batch_.bytes() >= apply_batch_bytes && taken < pending_.size();
     Status applied = store_.apply(batch_, last);
     if (!applied && applied.error().code == ErrorCode::overloaded) {
       batch_.clear();
@@ -217,11 +234,21 @@ void Replica::apply_stored() {
       if (pending_.front().done) pending_.front().done.send({});
       pending_.pop_front();
     }
+    room_changed_.wake_all();
+    if (!gives_way) continue;
+    if (!std::exchange(waiting_, true)) tasks_.spawn(apply_later());
+    break;
   }
   trim_caches();
   if (wal_ == nullptr) return;
   if (wants_flush()) work_.wake_all();
   expect_stored();
+}
+
+Task<void> Replica::apply_later() {
+  co_await yield_now();
+  waiting_ = false;
+  apply_stored();
 }
 
 /// Rows that are written are seldom those of a moment ago: what the cache has of the next ones comes from memory
@@ -434,6 +461,7 @@ void Replica::stop(Error error) {
   for (Pending& pending : std::exchange(pending_, {}))
     if (pending.done) pending.done.send(fail(error));
   pending_bytes_ = 0;
+  room_changed_.wake_all();
   batch_.clear();
   clear_caches();
   work_.wake_all();

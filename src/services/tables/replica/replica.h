@@ -4,6 +4,7 @@
 #include <array>
 #include <deque>
 #include <functional>
+#include <list>
 
 #include "engine/base/defects.h"
 #include "engine/base/log.h"
@@ -132,6 +133,19 @@ class Replica {
   bool has_room(uint64_t bytes) const {
     return pending_bytes_ == 0 || pending_bytes_ + bytes <= options_.max_pending_bytes;
   }
+  /// A place in the queue of the writes that wait for room. Keep it until the write begins.
+  class RoomTicket {
+   public:
+    explicit RoomTicket(Replica& replica);
+    RoomTicket(const RoomTicket&) = delete;
+    ~RoomTicket();
+    /// Waits until the earlier tickets are gone and has_room().
+    Task<void> wait(uint64_t bytes) const;
+
+   private:
+    Replica& replica_;
+    std::list<const RoomTicket*>::iterator place_;
+  };
   /// Why the replica stopped, if it did: nothing is written any more.
   const std::optional<Error>& failure() const { return failure_; }
 
@@ -147,6 +161,7 @@ class Replica {
   Task<Status> append(uint8_t kind, Bytes payload, Durability durability = Durability::synced);
   void expect_stored();
   void apply_stored();
+  Task<void> apply_later();
   void prefetch_tops(size_t from) const;
   Status add_to(KeyValueStore::Batch& batch, uint8_t kind, BytesView payload);
   Status add_change(KeyValueStore::Batch& batch, BytesView key, size_t prefix_size, const MutationView::Change& change);
@@ -181,13 +196,15 @@ class Replica {
   std::deque<Pending> pending_;
   uint64_t pending_bytes_ = 0;
   Position required_;
-  bool waiting_ = false;  // a callback of the log is due
+  bool waiting_ = false;  // a callback of the log, or apply_later(), is due
   bool full_ = false;     // the store takes no more before a flush
   KeyValueStore::Batch batch_;
   MutationView changes_;  // what is being applied, and the key at hand: kept for their memory
   Bytes key_;
   Counters counters_;
   std::optional<Error> failure_;
+  std::list<const RoomTicket*> room_tickets_;
+  WaitQueue room_changed_;
   WaitQueue work_;
   StoredIndexes indexes_{store_, work_};
   TaskGroup tasks_;

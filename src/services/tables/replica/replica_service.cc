@@ -173,22 +173,22 @@ Task<Status> ReplicaService::admit(const RequestView& view, Instant deadline) {
   co_return check(view, &Shard::answers);
 }
 
-/// A few such mutations fill the replica's room, which says nothing about overload. So they wait for it.
-constexpr size_t large_mutation_bytes = 1 << 20;
-constexpr Duration large_mutation_poll = 5ms;
-
 Task<Status> ReplicaService::write(const RequestView& view, Bytes mutation, Instant deadline) {
-  if (knows(view) && mutation.size() < large_mutation_bytes) return write_known(view, std::move(mutation));
+  if (knows(view) && mutation.size() < Mutation::large_bytes) return write_known(view, std::move(mutation));
   return write_later(view, std::move(mutation), deadline);
 }
 
 Task<Status> ReplicaService::write_later(const RequestView& view, Bytes mutation, Instant deadline) {
+  std::optional<Replica::RoomTicket> ticket;
   const auto wait = [&]() -> Task<Status> {
-    while (mutation.size() >= large_mutation_bytes && !replica_.has_room(mutation.size()))
-      co_await sleep_for(large_mutation_poll);
-    co_return co_await know(view, deadline);
+    CO_TRY_STATUS(co_await know(view, deadline));
+    if (mutation.size() < Mutation::large_bytes) co_return Status();
+    // A few such mutations fill the replica's room, which says nothing about overload. So they wait for it.
+    co_await ticket.emplace(replica_).wait(mutation.size());
+    co_return Status();
   };
   CO_TRY_STATUS(co_await with_deadline(deadline, wait()));
+  ticket.reset();
   co_return co_await write_known(view, std::move(mutation));
 }
 
@@ -321,8 +321,11 @@ Task<Result<Bytes>> ReplicaService::serve_write(RpcRequest request) {
   CO_TRY(const RequestView view, RequestView::decode(in));
   if (in.rest().size() > Mutation::max_bytes)
     co_return fail(ErrorCode::too_large, "a mutation of {} bytes", in.rest().size());
-  CO_TRY(const MutationView checked, MutationView::decode(in.rest()));
-  CO_TRY_STATUS(co_await write(view, Bytes(in.rest()), request.deadline));
+  if (in.remaining() >= Mutation::large_bytes) [[unlikely]]
+    co_await long_turn();
+  CO_TRY_STATUS(MutationView::decode(in.rest()));
+  request.payload.erase(0, request.payload.size() - in.remaining());
+  CO_TRY_STATUS(co_await write(view, std::move(request.payload), request.deadline));
   co_return Bytes{};
 }
 

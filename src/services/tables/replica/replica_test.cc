@@ -302,6 +302,29 @@ TEST(Replica, OverloadedMeansThatNothingWasDone) {
   EXPECT_GT(rig.wal->counters().records, 0u);
 }
 
+TEST(Replica, WritesGetRoomInTheOrderOfTheirTickets) {
+  Rig rig;
+  rig.options.max_pending_bytes = 1000;
+  rig.run(rig.open());
+  rig.run([](Replica& replica) -> Task<void> {
+    std::vector<size_t> begun;
+    const auto write = [&](size_t bytes) -> Task<void> {
+      co_await Replica::RoomTicket(replica).wait(bytes + 50);
+      begun.push_back(bytes);
+      must(co_await replica.write(mutation_of("k", 1, Bytes(bytes, 'v'), 1)));
+    };
+    TaskGroup writes(co_await current_executor());
+    auto abandoned = std::make_unique<Replica::RoomTicket>(replica);
+    const std::vector<size_t> sizes{600, 2000, 10, 700, 800};
+    for (const size_t bytes : sizes) writes.spawn(write(bytes));
+    co_await sleep_for(1ms);
+    EXPECT_TRUE(begun.empty());
+    abandoned.reset();
+    co_await writes.join();
+    EXPECT_EQ(begun, sizes);
+  }(*rig.replica));
+}
+
 TEST(Replica, ALogThatIsClosedDuringAFlushIsNoFailure) {
   Rig rig;
   rig.memtable_bytes = 16 << 10;
