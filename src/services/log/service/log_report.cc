@@ -3,6 +3,7 @@
 #include <boost/json.hpp>
 
 #include "engine/base/utf8.h"
+#include "engine/runtime/slices.h"
 #include "engine/runtime/task_group.h"
 
 namespace asterism::log {
@@ -16,13 +17,18 @@ constexpr RpcMethod log_leads = 200;  // what a node leads of the log, as JSON
 /// By topic's name and partition.
 using Ends = std::map<std::pair<std::string, int64_t>, int64_t>;
 
-Ends ends_of(const std::vector<json::object>& reports) {
+constexpr uint64_t reported_partition_work = 20;
+
+Task<Ends> ends_of(const std::vector<json::object>& reports) {
   Ends ends;
+  Slicer slicer;
   for (const json::object& report : reports)
-    for (const json::value& partition : report.at("partitions").as_array())
+    for (const json::value& partition : report.at("partitions").as_array()) {
+      co_await slicer.after(reported_partition_work);
       ends[{std::string(partition.at("topic").as_string()), partition.at("index").as_int64()}] =
           partition.at("end").as_int64();
-  return ends;
+    }
+  co_return ends;
 }
 
 /// With its lag in the topics that `counts` accepts.
@@ -117,8 +123,10 @@ Task<json::object> LogReport::collect(Instant deadline, TopicFilter visible) {
     int64_t records = 0, taken = 0, bytes = 0, led = 0;
   };
   std::map<std::string, Sum, std::less<>> sums;
+  Slicer slicer;
   for (const json::object& report : reports)
     for (const json::value& partition : report.at("partitions").as_array()) {
+      co_await slicer.after(reported_partition_work);
       Sum& sum = sums[std::string(partition.at("topic").as_string())];
       const int64_t end = partition.at("end").as_int64();
       sum.records += end - partition.at("start").as_int64();
@@ -140,7 +148,7 @@ Task<json::object> LogReport::collect(Instant deadline, TopicFilter visible) {
                       {"bytes", sum.bytes},
                       {"leaderless", std::max<int64_t>(0, partitions - sum.led)}});
   }
-  const Ends ends = ends_of(reports);
+  const Ends ends = co_await ends_of(reports);
   for (const json::object& report : reports)
     for (const json::value& group : report.at("groups").as_array())
       if (groups.size() < groups_most) groups.push_back(describe(group, ends, visible));
@@ -167,7 +175,7 @@ Task<Result<json::object>> LogReport::collect_topic(std::string name, Instant de
                                        {"value", to_utf8(kind.value_in(topic->settings))},
                                        {"set", topic->settings.contains(kind.name)},
                                        {"meaning", kind.meaning}});
-  const Ends ends = ends_of(reports);
+  const Ends ends = co_await ends_of(reports);
   for (const json::object& report : reports) {
     for (const json::value& led : report.at("partitions").as_array()) {
       const auto index = static_cast<size_t>(led.at("index").as_int64());
