@@ -169,7 +169,7 @@ class Coordinator final : public group::MigratingMachine {
   /// `check` is asked right before each attempt.
   Task<LogError> propose(GroupChange change, std::function<LogError()> check = {});
   LogError check_commit(const CommitRequest& request, bool in_transaction);
-  OffsetsAnswer gather(const CommitRequest& request, LogError error, GroupChange& change);
+  void gather(CommitRequest& request, LogError error, GroupChange& change);
   void note_offset(const std::string& id, StoredGroups::Place place);
   Status mark_unstable(std::string_view id, OffsetsAnswer& response, bool names_all) const;
   Result<size_t> room(bool for_groups) const;

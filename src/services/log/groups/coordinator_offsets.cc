@@ -67,49 +67,46 @@ Task<OffsetsAnswer> Coordinator::commit(CommitRequest request, const InTransacti
     };
   }
   if (error == LogError::none) error = check ? check() : check_commit(request, false);
-  OffsetsAnswer response = gather(request, error, change);
-  if (change.offsets.empty()) co_return response;
-  error = co_await propose(std::move(change), std::move(check));
+  gather(request, error, change);
+  error = LogError::none;
+  if (!change.offsets.empty()) error = co_await propose(std::move(change), std::move(check));
+  OffsetsAnswer response;
+  response.topics = std::move(request.topics);  // not earlier: `check` reads them
+  if (error == LogError::none) co_return response;
   for (auto& topic : response.topics)
     for (auto& each : topic.partitions)
       if (each.error == LogError::none) each.error = error;
   co_return response;
 }
 
-/// Adds the acceptable offsets to the change; the response has the errors of the others.
-OffsetsAnswer Coordinator::gather(const CommitRequest& request, LogError error, GroupChange& change) {
+/// Moves the acceptable offsets to the change, and notes the errors of the others in the request.
+void Coordinator::gather(CommitRequest& request, LogError error, GroupChange& change) {
   size_t room_bytes = 0;
   if (error == LogError::none) {
     const Result<size_t> left = room_for_offsets(request.group_id);
     room_bytes = left.value_or(0);
     if (!left) error = LogError::coordinator_loading;
   }
-  OffsetsAnswer response;
   size_t size = change.bytes();
+  const size_t overhead_bytes = GroupOffset().bytes();
   for (auto& asked : request.topics) {
-    auto& answered = response.topics.emplace_back();
-    answered.name = asked.name;
     const Topic* topic = topics_.find(asked.name);
-    answered.partitions.reserve(asked.partitions.size());
     for (auto& each : asked.partitions) {
-      auto& result = answered.partitions.emplace_back();
-      result.index = each.index;
-      result.error = error;
-      GroupOffset offset{{}, each.index, each.offset, each.leader_epoch, each.metadata, each.offset < 0};
-      size += offset.bytes();
+      each.error = error;
+      size += overhead_bytes + each.metadata.size();
       if (error != LogError::none) continue;
+      const bool is_negative = each.offset < 0;
       if (topic == nullptr || each.index < 0 || static_cast<size_t>(each.index) >= topic->partitions.size())
-        result.error = LogError::unknown_partition;
-      else if (offset.metadata.size() > metadata_bytes_max)
-        result.error = LogError::offset_metadata_too_large;
-      else if ((offset.negative && context_.member.cluster.level() < negative_offsets_level) || size > room_bytes)
-        result.error = LogError::offset_rejected;
-      if (result.error != LogError::none) continue;
-      offset.topic = topic->id;
-      change.offsets.push_back(std::move(offset));
+        each.error = LogError::unknown_partition;
+      else if (each.metadata.size() > metadata_bytes_max)
+        each.error = LogError::offset_metadata_too_large;
+      else if ((is_negative && context_.member.cluster.level() < negative_offsets_level) || size > room_bytes)
+        each.error = LogError::offset_rejected;
+      else
+        change.offsets.push_back(
+            {topic->id, each.index, each.offset, each.leader_epoch, std::move(each.metadata), is_negative});
     }
   }
-  return response;
 }
 
 Task<LogError> Coordinator::end_transaction(std::string id, TransactionStep step) {

@@ -4,6 +4,7 @@
 
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "services/log/error.h"
@@ -112,6 +113,14 @@ struct PartitionOffset {
   int32_t leader_epoch = -1;
   std::string metadata{};
   LogError error = LogError::none;  // in answers
+  /// As OffsetCommit has them. Null metadata is empty.
+  void fields(auto& io) {
+    io(index, offset);
+    if (io.version >= 6) io(leader_epoch);
+    std::optional<std::string> nullable = std::move(metadata);
+    io(nullable);
+    metadata = std::move(nullable).value_or("");
+  }
 };
 
 struct TopicOffsets {

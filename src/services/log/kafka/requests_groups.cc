@@ -70,10 +70,16 @@ OffsetCommitResponse::Topic refused_topic(const auto& topic, Error error) {
   return answered;
 }
 
-void add_outcomes(const log::OffsetsAnswer& answer, std::vector<OffsetCommitResponse::Topic>& to) {
+Task<void> add_outcomes(const log::OffsetsAnswer& answer, std::vector<OffsetCommitResponse::Topic>& to) {
+  Slicer slicer;
   for (const log::TopicOffsets& topic : answer.topics) {
+    co_await slicer.after_item();
     to.push_back({topic.name, {}});
-    for (const auto& each : topic.partitions) to.back().partitions.push_back({each.index, code_of(each.error)});
+    to.back().partitions.reserve(topic.partitions.size());
+    for (const auto& each : topic.partitions) {
+      co_await slicer.after(1);
+      to.back().partitions.push_back({each.index, code_of(each.error)});
+    }
   }
 }
 
@@ -97,10 +103,10 @@ Task<OffsetFetchResponse::Group> fetch_offsets(Coordinator& coordinator, const C
   OffsetFetchResponse::Group answered{asked.id, {}, Error::none};
   log::OffsetsRequest request{
       .group_id = asked.id, .member_id = asked.member_id.value_or(""), .member_epoch = asked.member_epoch};
+  Slicer slicer;
   if (asked.topics) {
     request.topics.emplace();
     std::map<std::string_view, std::set<int32_t>> seen;
-    Slicer slicer;
     for (const auto& topic : *asked.topics) {
       co_await slicer.after_item();
       if (!client.knows(topic.name)) {
@@ -125,9 +131,11 @@ Task<OffsetFetchResponse::Group> fetch_offsets(Coordinator& coordinator, const C
     if (!client.knows(topic.name)) continue;
     answered.topics.push_back({topic.name, {}});
     answered.topics.back().partitions.reserve(topic.partitions.size());
-    for (auto& each : topic.partitions)
+    for (auto& each : topic.partitions) {
+      co_await slicer.after(1);
       answered.topics.back().partitions.push_back(
           {each.index, each.offset, each.leader_epoch, std::move(each.metadata), code_of(each.error)});
+    }
   }
   co_return answered;
 }
@@ -254,19 +262,17 @@ Task<OffsetCommitResponse> commit_offsets(log::PartitionedLog& log, const Client
   OffsetCommitResponse response;
   log::CommitRequest commit{
       {request.group_id, request.generation_id, request.member_id, request.group_instance_id}, {}, knows_member_epochs};
-  for (const OffsetCommitRequest::Topic& topic : request.topics) {
+  for (OffsetCommitRequest::Topic& topic : request.topics) {
     if (!coordinator || !client.may(Permission::read, topic.name)) {
       response.topics.push_back(
           refused_topic(topic, coordinator ? Error::topic_authorization_failed : coordinator.error()));
       continue;
     }
-    commit.topics.push_back({topic.name, {}});
-    commit.topics.back().partitions.reserve(topic.partitions.size());
-    for (const auto& each : topic.partitions)
-      commit.topics.back().partitions.push_back(
-          {each.index, each.offset, each.leader_epoch, each.metadata.value_or("")});
+    commit.topics.push_back({std::move(topic.name), std::move(topic.partitions)});
   }
-  if (!commit.topics.empty()) add_outcomes(co_await (*coordinator)->commit(std::move(commit), in), response.topics);
+  if (commit.topics.empty()) co_return response;
+  const log::OffsetsAnswer answer = co_await (*coordinator)->commit(std::move(commit), in);
+  co_await add_outcomes(answer, response.topics);
   co_return response;
 }
 
@@ -308,7 +314,7 @@ Task<OffsetDeleteResponse> Broker::serve(Client& client, OffsetDeleteRequest req
   }
   const log::OffsetsAnswer answer = co_await (*coordinator)->forget(request.group_id, std::move(topics));
   response.error = code_of(answer.error);
-  add_outcomes(answer, response.topics);
+  co_await add_outcomes(answer, response.topics);
   co_return response;
 }
 

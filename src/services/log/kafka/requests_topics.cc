@@ -98,6 +98,7 @@ MetadataResponse::Topic Broker::describe(const Topic& topic) const {
   described.name = topic.name;
   described.id = topic.id;
   described.is_internal = topic.name == log::offsets_topic;
+  described.partitions.reserve(topic.partitions.size());
   for (size_t i = 0; i < topic.partitions.size(); ++i) {
     const log::PartitionPlace place = log_.place(topic.partitions[i]);
     auto& partition = described.partitions.emplace_back();

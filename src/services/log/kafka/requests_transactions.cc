@@ -40,12 +40,13 @@ OffsetCommitRequest plain_commit(TxnOffsetCommitRequest& request) {
   for (auto& topic : request.topics) {
     auto& named = commit.topics.emplace_back();
     named.name = topic.name;
+    named.partitions.reserve(topic.partitions.size());
     for (auto& each : topic.partitions) {
       auto& offset = named.partitions.emplace_back();
       offset.index = each.index;
       offset.offset = each.offset;
       offset.leader_epoch = each.leader_epoch;
-      offset.metadata = std::move(each.metadata);
+      offset.metadata = std::move(each.metadata).value_or("");
     }
   }
   return commit;

@@ -8,17 +8,7 @@ namespace asterism::kafka {
 
 struct OffsetCommitRequest {
   static constexpr ApiKey api = ApiKey::offset_commit;
-  struct Partition {
-    int32_t index = 0;
-    int64_t offset = 0;
-    int32_t leader_epoch = -1;
-    std::optional<std::string> metadata;
-    void fields(auto& io) {
-      io(index, offset);
-      if (io.version >= 6) io(leader_epoch);
-      io(metadata);
-    }
-  };
+  using Partition = log::PartitionOffset;
   struct Topic {
     std::string name;
     std::vector<Partition> partitions;

@@ -1,6 +1,7 @@
 // Requests about topics and their settings.
 #pragma once
 
+#include "engine/base/work.h"
 #include "services/log/kafka/messages/common.h"
 
 namespace asterism::kafka {
@@ -165,7 +166,11 @@ struct DeleteTopicsRequest {
       for (const Topic& topic : topics) names.push_back(topic.name.value_or(""));
       io(names);
       topics.clear();
-      for (std::string& name : names) topics.push_back({std::move(name), {}});
+      topics.reserve(names.size());
+      for (std::string& name : names) {
+        spend_work(1);
+        topics.push_back({std::move(name), {}});
+      }
     }
     io(timeout_ms);
   }
