@@ -30,7 +30,6 @@ struct Golden {
   std::string_view bytes;
 };
 
-// The bytes are what the Python driver's cqltypes serializes.
 TEST(Literal, ALongBlobIsReadToItsEnd) {
   Bytes bytes;
   for (int i = 0; i < 100'000; ++i) bytes.push_back(static_cast<char>(i % 251));
@@ -40,6 +39,7 @@ TEST(Literal, ALongBlobIsReadToItsEnd) {
   EXPECT_FALSE(from_text(TypeKind::blob, text + text));
 }
 
+// The bytes are what the Python driver's cqltypes serializes.
 TEST(Literal, GoldenValues) {
   const Golden cases[] = {
       {"decimal", "0", "0000000000"},
