@@ -74,6 +74,18 @@ def test_a_cancellation_ends_the_computation(node, name):
         assert rows(connection, "SELECT 1") == [(1,)]
 
 
+@pytest.mark.parametrize("first, last, step", [(1, 10_001, 1), (5, -70_000, -3), (1, 50_000, -1), (-2**63, 2**63 - 1, 2**49)])
+def test_a_long_series_is_computed_while_it_is_read(node, first, last, step):
+    numbers = [(number,) for number in range(first, last + (1 if step > 0 else -1), step)]
+    series = f"generate_series('{first}'::bigint, {last}, {step}) n"
+    with connect(node) as connection:
+        assert rows(connection, f"SELECT n FROM {series}") == numbers
+        assert rows(connection, f"SELECT count(*) FROM {series}") == [(len(numbers),)]
+        connection.execute("DROP TABLE IF EXISTS numbers")
+        connection.execute("CREATE TABLE numbers (n bigint PRIMARY KEY)")
+        assert connection.execute(f"INSERT INTO numbers SELECT n FROM {series} ON CONFLICT DO NOTHING").rowcount == len(numbers)
+
+
 def test_an_expression_does_not_hold_the_event_loop(node):
     with connect(node) as slow, connect(node) as neighbour, concurrent.futures.ThreadPoolExecutor(1) as pool:
         slow.execute("CREATE TABLE few (a text)")

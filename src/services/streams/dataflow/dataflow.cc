@@ -168,7 +168,9 @@ class PlanStep {
       return step_aggregate(*aggregate, feeds[0].source, step);
     if (const auto* top = std::get_if<op::Top>(&computed.does)) return step_top(*top, feeds[0].source, step);
     if (std::holds_alternative<op::Union>(computed.does)) return unite(feeds, step.output);
-    for (const Row& row : std::get<op::Values>(computed.does).rows) TRY_STATUS(step.output.add(row, 1));
+    const auto& values = std::get<op::Values>(computed.does);
+    for (const Row& row : values.rows) TRY_STATUS(step.output.add(row, 1));
+    for (uint64_t i = 0; i < values.series.count; ++i) TRY_STATUS(step.output.add(values.series.at(i), 1));
     return {};
   }
 

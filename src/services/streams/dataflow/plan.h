@@ -25,8 +25,20 @@ struct Scan {
   bool operator==(const Scan&) const = default;
 };
 
+/// Rows of one integer, or of no column if none is needed.
+struct Series {
+  int64_t first = 0, step = 0;
+  uint64_t count = 0;
+  bool has_column = true;
+  Row at(uint64_t index) const {
+    return has_column ? Row{static_cast<int64_t>(first + __int128{step} * index)} : Row();
+  }
+  bool operator==(const Series&) const = default;
+};
+
 struct Values {
   std::vector<Row> rows;
+  Series series{};  // further rows, which take no memory
   bool operator==(const Values&) const = default;
 };
 

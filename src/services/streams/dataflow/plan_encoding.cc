@@ -32,6 +32,7 @@ void store_operator(const op::Scan& scan, plan_pb::Operator& out) { out.mutable_
 void store_operator(const op::Values& values, plan_pb::Operator& out) {
   plan_pb::Values& stored = *out.mutable_values();
   for (const Row& row : values.rows) append_row(row, *stored.add_rows());
+  for (uint64_t i = 0; i < values.series.count; ++i) append_row(values.series.at(i), *stored.add_rows());
 }
 
 void store_operator(const op::Map& map, plan_pb::Operator& out) {

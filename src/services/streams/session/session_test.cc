@@ -334,7 +334,8 @@ TEST_F(Sessions, ALargePlanIsFreedOffTheCore) {
   bool outlived_portal = false;
   const auto open_and_close = [&]() -> Task<void> {
     Session& session = user(0).session;
-    EXPECT_TRUE(co_await session.prepare("", "SELECT * FROM generate_series(1, 50000)", {}));
+    EXPECT_TRUE(
+        co_await session.prepare("", "SELECT * FROM generate_series(timestamp '2000-01-01', '2000-01-02', '2 s')", {}));
     EXPECT_TRUE(co_await session.open_portal("", session.find_statement("").value(), {}));
     plan = session.find_portal("").value()->binding;
     session.close_portal("");

@@ -169,7 +169,7 @@ class WriteBinder {
   /// Null unless the operator is a list of constant rows.
   std::vector<Row>* listed_rows(uint32_t rows) {
     auto* values = std::get_if<op::Values>(&graph_.plan.operators[rows].does);
-    return values != nullptr ? &values->rows : nullptr;
+    return values != nullptr && values->series.count == 0 ? &values->rows : nullptr;
   }
 
   /// Each of `rows`, followed by the table's row with the same key, or by nulls. `only_row` gives the scan a prefix.

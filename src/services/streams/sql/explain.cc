@@ -124,7 +124,8 @@ class PlanPrinter {
   }
 
   static std::string describe(const op::Values& values) {
-    return fmt::format("Values {} row{}", values.rows.size(), values.rows.size() == 1 ? "" : "s");
+    const uint64_t count = values.rows.size() + values.series.count;
+    return fmt::format("Values {} row{}", count, count == 1 ? "" : "s");
   }
 
   static std::string describe(const op::Map& map) {

@@ -144,8 +144,10 @@ class ColumnPruner {
       usage.yielded.assign(usage.needed.size(), true);
     }
     auto* values = std::get_if<op::Values>(&current.does);
-    if (values != nullptr && std::ranges::count(usage.needed, false) > 0)
+    if (values != nullptr && std::ranges::count(usage.needed, false) > 0) {
       for (Row& row : values->rows) keep_masked(row, usage.needed);
+      if (values->series.count > 0) values->series.has_column = false;
+    }
 
     const std::vector<uint32_t> ranks = ranks_in(usage.demand);
     for (uint32_t* place : references_of(current)) *place = ranks[*place];

@@ -74,7 +74,7 @@ class ConditionPusher {
   }
 
   uint32_t through(op::Values& values, const std::vector<Type>& types, Expressions conditions) {
-    return graph.filter(graph.values(std::move(values.rows), types), std::move(conditions));
+    return graph.filter(graph.add({.does = std::move(values), .types = types}), std::move(conditions));
   }
 
   uint32_t through(op::Map& map, const std::vector<Type>&, Expressions conditions) {

@@ -92,6 +92,17 @@ SqlResult<std::vector<Row>> series_rows(Context& context, Value first, const Val
   return rows;
 }
 
+/// None for a series that is listed in the plan, or refused.
+std::optional<op::Series> long_series(const Context& context, const Value& first, const Value& last,
+                                      const Value& step) {
+  if (context.is_for_view()) return std::nullopt;
+  op::Series series{.first = std::get<int64_t>(first), .step = std::get<int64_t>(step)};
+  const __int128 count = (__int128{std::get<int64_t>(last)} - series.first) / series.step + 1;
+  if (count <= stored_series_rows_max || count > series_rows_max) return std::nullopt;
+  series.count = static_cast<uint64_t>(count);
+  return series;
+}
+
 SqlResult<Table> bind_series(Context& context, const TableCall& call, const Node& alias) {
   constexpr std::string_view usage = "integer, integer [, integer]) or (timestamp, timestamp, interval";
   Block block = argument_block(context);
@@ -109,16 +120,21 @@ SqlResult<Table> bind_series(Context& context, const TableCall& call, const Node
   TRY(const Value first, value_as(context, arguments[0], type, call.name));
   TRY(const Value last, value_as(context, arguments[1], type, call.name));
   TRY(const Value step, value_as(context, arguments[2], step_type, call.name));
-  std::vector<Row> rows;
+  op::Values values;
   if (!is_null(first) && !is_null(last) && !is_null(step)) {
     const std::weak_ordering sign = compare(step, is_integer(type) ? Value(int64_t{0}) : Value(Interval()));
     if (sign == 0) return sql_error(sqlstate::invalid_parameter_value, "step size cannot equal zero");
     TRY(const Expression next, apply_operator(context, "+", list_of(column_at(0, type), constant(step_type, step))));
-    TRY(rows, series_rows(context, first, last, sign > 0, next));
+    if (const auto series = is_integer(type) ? long_series(context, first, last, step) : std::nullopt) {
+      values.series = *series;
+    } else {
+      TRY(values.rows, series_rows(context, first, last, sign > 0, next));
+    }
   }
   const std::string name(alias ? alias["aliasname"].text() : call.name);
-  return Table{
-      .rows = context.graph.values(std::move(rows), {type}), .name = name, .columns = {{.name = name, .type = type}}};
+  return Table{.rows = context.graph.add({.does = std::move(values), .types = {type}}),
+               .name = name,
+               .columns = {{.name = name, .type = type}}};
 }
 
 /// In microseconds.
