@@ -11,6 +11,8 @@ namespace asterism {
 
 /// After this node has begun to send or receive large data.
 constexpr Duration congestion_lasts = 10s;
+/// In a row, so that a node that is always late still finds a dead one.
+constexpr int excused_stalls_max = 4;
 
 Liveness::Liveness(NodeId self, Executor& executor, Rpc& rpc, Log log, Defects defects)
     : self_(self),
@@ -150,10 +152,13 @@ void Liveness::judge(NodeId node) {
 Task<void> Liveness::judge_loop() {
   while (true) {
     if (gossip_->is_used) tend_gossip();
-    const Instant due = executor_.now() + ping_every / 2;
+    Instant due = executor_.now() + ping_every / 2;
     co_await sleep_until(due);
     // A node that has stood still itself could hear nobody, so it gives the others time for one more ping.
-    if (executor_.now() - due > ping_every / 2) co_await sleep_for(ping_every * 3 / 2);
+    for (int stalls = 0; stalls < excused_stalls_max && executor_.now() - due > ping_every / 2; ++stalls) {
+      due = executor_.now() + ping_every * 3 / 2;
+      co_await sleep_until(due);
+    }
     for (const NodeId node : pinged_ | std::views::keys) judge(node);
   }
 }
