@@ -8,7 +8,7 @@ namespace asterism {
 
 /// New requests and timers are seen only between two run()s, so one ends after this time.
 constexpr Duration run_time_most = 10ms;
-/// The clock is read after so many steps, and after each one that has yielded before.
+/// The clock is read after each of the first steps, and after each that has yielded before; otherwise after so many.
 constexpr size_t steps_between_clock_reads = 8;
 
 void Ready::unqueue() {
@@ -112,7 +112,8 @@ size_t Executor::run(size_t most) {
     Line& line = next_line();
     steps += &line == &behind_ ? steps_of_a_turn : 1;
     run_first(line);
-    const bool reads_clock = &line == &behind_ || steps % steps_between_clock_reads == 0;
+    const bool reads_clock =
+        &line == &behind_ || steps < steps_between_clock_reads || steps % steps_between_clock_reads == 0;
     if (reads_clock && clock_.now() - began >= run_time_most) break;
   }
   if (looked || has_long()) ran += run_last();
