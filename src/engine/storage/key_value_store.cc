@@ -234,7 +234,7 @@ std::vector<Result<std::optional<Bytes>>> KeyValueStore::multi_get(std::span<con
     if (statuses[i].IsNotFound() || keys[i] >= reserved_keys)
       out.emplace_back(std::nullopt);
     else if (Status read = engine_->read_status(statuses[i]); read)
-      out.emplace_back(values[i].ToString());
+      out.emplace_back(values[i].IsPinned() ? values[i].ToString() : std::move(*values[i].GetSelf()));
     else
       out.emplace_back(fail(read.error()));
   }

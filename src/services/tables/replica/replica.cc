@@ -402,6 +402,7 @@ void Replica::clear_caches() {
 
 /// The memtable borrows the memory that the caches do not use.
 void Replica::trim_caches() {
+  if (loaded_.capacity() > Mutation::large_bytes) Bytes().swap(loaded_);
   const uint64_t caches_bytes = allowed_bytes(options_.caches_bytes);
   while (cache_.bytes() + slices_.bytes() > caches_bytes)
     cache_.oldest_use() < slices_.oldest_use() ? cache_.forget_oldest() : slices_.forget_oldest();
