@@ -150,7 +150,7 @@ TEST_F(Fibers, AHoldNamesItsLongestPartAndCountsProcessorTimeAlone) {
   ASSERT_EQ(holds.size(), 1u);
   EXPECT_EQ(holds[0].account, 2);
   EXPECT_EQ(holds[0].operation, "long");
-  EXPECT_EQ(holds[0].time, 70ms);
+  EXPECT_EQ(holds[0].time, 65ms) << "the later step is in the next turn";
 }
 
 TEST_F(Fibers, TheMeterKeepsTheSlowestRequestsOfAMinute) {

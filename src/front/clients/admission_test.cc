@@ -31,7 +31,7 @@ struct Fixture {
     } work(clock, time);
     clock.at = clock.at + 10ms;
     executor.post(work);
-    executor.run(1000);
+    while (!executor.idle()) executor.run(1000);
   }
 };
 
