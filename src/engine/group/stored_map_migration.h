@@ -1,6 +1,8 @@
 // A state machine with a stored map, whose earlier releases kept the state in memory and took snapshots as one blob.
 #pragma once
 
+#include <optional>
+
 #include "engine/group/state_machine.h"
 
 namespace asterism::group {

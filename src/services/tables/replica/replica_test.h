@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "engine/storage/test_rig.h"
+#include "engine/storage/write_ahead_log.h"
 #include "services/tables/replica/purge.h"
 #include "services/tables/replica/replica.h"
 
