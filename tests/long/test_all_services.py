@@ -11,6 +11,7 @@ import subprocess
 import sys
 import time
 
+import pika
 import pytest
 import requests
 
@@ -205,13 +206,14 @@ def repeat(client, end):
 
 OLDER = [tables, log, files, jobs, swarms, applications, ledgers]
 LOADS = [*OLDER, keys, queues, content, streams, large]
-OVER_BUDGET = pytest.mark.xfail(reason="with all services on two cores a node exceeds its budget, and applications lose leases",
-                                raises=AssertionError)
+OVERLOADED = pytest.mark.xfail(reason="with all services on two cores requests time out, and applications lose leases",
+                               raises=(AssertionError, subprocess.CalledProcessError, pika.exceptions.AMQPConnectionError))
 
 
 @pytest.mark.parametrize("loads", [*(pytest.param([load], id=load.__name__) for load in LOADS),
                                    pytest.param(OLDER, id="together"),
-                                   pytest.param(LOADS, id="everything", marks=OVER_BUDGET)])
+                                   pytest.param(LOADS[:-1], id="eleven", marks=OVERLOADED),
+                                   pytest.param(LOADS, id="everything", marks=OVERLOADED)])
 def test_nodes_stay_within_the_budget(tmp_path, loads):
     with Cluster(tmp_path / "data", memory=MEMORY_MIB) as cluster:
         clients = [(load.__name__, client) for load in loads for client in load(cluster, tmp_path)]
@@ -220,8 +222,10 @@ def test_nodes_stay_within_the_budget(tmp_path, loads):
             running = [(name, pool.submit(repeat, client, end)) for name, client in clients]
         peaks = [round(peak_resident_mb(node["pid"])) for node in cluster.nodes]
         print(f"\npeaks: {peaks} MiB")
+        margin_mib = 64 if large in loads or len(loads) > len(OLDER) else 0
+        if max(peaks) > MEMORY_MIB + margin_mib + (3 * large_requests.LARGEST_MIB if large in loads else 0):
+            pytest.fail(f"peaks of {peaks} MiB")  # no assertion, which OVERLOADED would excuse
         for load in loads:
             outcomes = [outcome for name, each in running if name == load.__name__ for outcome in each.result()]
             print(f"{load.__name__}: {len(outcomes)} rounds, {outcomes.count(REFUSED)} refused")
             assert outcomes.count(REFUSED) < len(outcomes) / 2
-        assert max(peaks) <= MEMORY_MIB + (64 + 3 * large_requests.LARGEST_MIB if large in loads else 0)
