@@ -88,7 +88,7 @@ def test_permissions_are_granted_on_its_resources(tmp_path):
 
 
 def test_the_simulator_runs_its_workload():
-    assert command("sim", "--service", "counter", "--seeds", 5).returncode == 0
+    assert command("sim", "--service", "counter", "--seeds", 5, timeout=180).returncode == 0
 
 
 @pytest.mark.parametrize("bug, seed, symptom", [
