@@ -91,7 +91,7 @@ Result<std::vector<KeyValueStore::CopiedFile>> KeyValueStore::Engine::copy_to(co
       const std::string from = file.directory + "/" + file.relative_filename,
                         target = to + "/" + file.relative_filename;
       CopiedFile made{file.relative_filename, file.size, {}};
-      if (file.file_type == rocksdb::kTableFile) {
+      if (file.file_type == rocksdb::kTableFile || file.file_type == rocksdb::kBlobFile) {
         const auto linked = env->LinkFile(from, target);
         if (linked.IsNotSupported())
           TRY_STATUS(copy_bytes(env, from, target, file.size));

@@ -92,6 +92,25 @@ TEST(KeyValueStoreCopy, HoldsWhatWasAppliedBeforeItWhateverHappensToTheStoreAndS
   copy.rig.run(body());
 }
 
+TEST(KeyValueStoreCopy, HasTheBlobFiles) {
+  TestRig rig;
+  auto body = [&]() -> Task<void> {
+    KeyValueStore::Options options = options_at("store");
+    options.blob_bytes_min = 1000;
+    auto store = must(co_await KeyValueStore::open(rig.disk(), options));
+    const Model model{{"large", Bytes(5000, 'v')}};
+    KeyValueStore::Batch batch;
+    batch.put("large", model.at("large"));
+    must(store->apply(batch));
+    must(co_await make_directory(rig.disk(), "copies"));
+    const Copied files = must(co_await store->copy_to("copies/one"));
+    EXPECT_TRUE(std::ranges::any_of(files, [](const auto& file) { return file.name.ends_with(".blob"); }));
+    EXPECT_TRUE(must(co_await KeyValueStore::verify_copy(rig.disk(), "copies/one", files)).empty());
+    EXPECT_EQ(contents(*must(co_await KeyValueStore::open_copy(rig.disk(), options_at("copies/one")))), model);
+  };
+  rig.run(body());
+}
+
 TEST(KeyValueStoreCopy, AnyDamageIsFoundAndNamed) {
   Copy copy;
   auto body = [&]() -> Task<void> {

@@ -42,6 +42,11 @@ class KeyValueStore {
     uint32_t bloom_bits_per_key = 10;
     /// For many small records and a small cache: a point read loads one block of a file's filter, not all of it.
     bool partitioned_filters = false;
+    /// Values of this size or more lie in blob files, so that only their own reads load them. Operands of merge() never
+    /// do. 0: no blob files.
+    uint64_t blob_bytes_min = 0;
+    /// A blob file is deleted with its last value, and takes no more values beyond this size.
+    uint64_t blob_file_bytes = 256u << 20;
     /// RocksDB compacts in a thread of its own. Off where runs must repeat exactly: then compact() is the only way.
     bool background_compaction = true;
     /// Off where the owner bounds its writes: then apply() never answers `overloaded`.

@@ -563,7 +563,7 @@ TEST(KeyValueStore, VerifyNamesTheFileOfAnyFlippedByte) {
 TEST(KeyValueStore, ALargeValueAmongSmallRecordsLiesInABlobFileThatIsCheckedAndFreed) {
   Filled filled;
   KeyValueStore::Options options = test_options();
-  options.partitioned_filters = true;
+  options.blob_bytes_min = 128 << 10;
   options.refuses = false;
   const auto blob_files = [&] {
     auto all = must(filled.rig.files().list("store"));

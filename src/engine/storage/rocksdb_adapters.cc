@@ -220,6 +220,9 @@ rocksdb::Options make_options(rocksdb::Env* env, const KeyValueStore::Options& o
   out.table_properties_collector_factories.push_back(std::make_shared<GivesWayFactory>());
   out.bytes_per_sync = 512u << 10;  // else a file of many MiB goes to the disk at once, and the log waits for it
   out.merge_operator = make_merge_operator(options);
+  out.enable_blob_files = options.blob_bytes_min > 0;
+  out.min_blob_size = options.blob_bytes_min;
+  out.blob_file_size = options.blob_file_bytes;
 
   rocksdb::BlockBasedTableOptions table;
   table.checksum = rocksdb::kXXH3;
@@ -234,9 +237,6 @@ rocksdb::Options make_options(rocksdb::Env* env, const KeyValueStore::Options& o
     table.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
     table.partition_filters = true;
     table.pin_top_level_index_and_filter = true;
-    // Each read of a small record would also read a large value in its block, which the cache cannot hold.
-    out.enable_blob_files = true;
-    out.min_blob_size = 128u << 10;
   }
   out.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
   return out;

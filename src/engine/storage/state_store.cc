@@ -19,6 +19,8 @@ Task<Result<std::unique_ptr<StateStore>>> StateStore::open(Disk& disk, Executor&
                                                            KeyValueStore::Options options) {
   options.refuses = false;
   options.partitioned_filters = true;
+  // Each read of a small record would also read a large value in its block, which the cache cannot hold.
+  options.blob_bytes_min = 128 << 10;
   // The messages of a backlog have rising keys, so they pass deeper levels without being merged.
   options.first_level_bytes = 64 << 20;
   CO_TRY(auto store, co_await KeyValueStore::open(disk, std::move(options)));
