@@ -212,8 +212,10 @@ void Replica::apply_stored() {
       const Pending& next = pending_[taken];
       if (!all && next.position >= wal_->stored_end()) break;
       if (taken % prefetched_records == 0) prefetch_tops(taken);
-      // It reads what the records before it have left in the store.
-      if (next.kind == static_cast<uint8_t>(ReplicaRecord::purge) && taken > 0) break;
+      // Such a record reads what the records before it have left in the store.
+      const bool reads =
+          next.kind == static_cast<uint8_t>(ReplicaRecord::purge) || next.payload.size() >= blob_row_bytes;
+      if (reads && taken > 0) break;
       if (Status added = add_to(batch_, next.kind, next.payload); !added) return stop(added.error());
       last = next.position;
     }
@@ -271,6 +273,13 @@ void Replica::prefetch(const ReadCommand& command) {
   cache_.prefetch_entry(std::exchange(coming_[next_coming_++ % coming_.size()], hash));
 }
 
+static bool is_only_change_of_its_key(const MutationView& mutation, const MutationView::Change& change) {
+  const auto has_its_key = [&](const MutationView::Change& each) {
+    return each.place == change.place && each.clustering == change.clustering;
+  };
+  return std::ranges::count_if(mutation.changes, has_its_key) == 1;
+}
+
 Status Replica::add_to(KeyValueStore::Batch& batch, uint8_t kind, BytesView payload) {
   if (kind == static_cast<uint8_t>(ReplicaRecord::mutation)) {
     TRY_STATUS(changes_.take(payload));
@@ -281,7 +290,10 @@ Status Replica::add_to(KeyValueStore::Batch& batch, uint8_t kind, BytesView payl
       key_.resize(prefix_size);
       key_.push_back(static_cast<char>(change.place));
       key_.append(change.clustering);
-      TRY_STATUS(add_change(batch, key_, prefix_size, change));
+      if (change.value.size() >= blob_row_bytes && is_only_change_of_its_key(changes_, change)) [[unlikely]]
+        add_large_change(batch, key_, prefix_size, change);
+      else
+        TRY_STATUS(add_change(batch, key_, prefix_size, change));
     }
     if (indexes_.all().empty()) return {};
     if (wal_ == nullptr && options_.defects.has(defect::replay_without_indexes)) return {};
@@ -352,6 +364,9 @@ Status Replica::add_shared(KeyValueStore::Batch& batch, BytesView payload) {
   return {};
 }
 
+/// A value that outgrows what was written would multiply the bytes of a wide row that is written in pieces.
+static bool is_worth_rewriting(BytesView merged, BytesView written) { return merged.size() <= 2 * written.size(); }
+
 /// Where a cache knows what is stored, it gets the merged value, and so does the store: then the store need not merge
 /// again. Otherwise the store collects versions.
 Status Replica::add_change(KeyValueStore::Batch& batch, BytesView key, size_t prefix_size,
@@ -387,12 +402,28 @@ Status Replica::add_change(KeyValueStore::Batch& batch, BytesView key, size_t pr
     top->encode(loaded_);
     cache_.put(cached_under, loaded_);
   }
-  // A value that outgrows what was written would multiply the bytes of a wide row that is written in pieces.
-  if (merged.size() <= 2 * change.value.size())
+  if (is_worth_rewriting(merged, change.value))
     batch.put(key, merged);
   else
     batch.merge(key, change.value);
   return {};
+}
+
+/// The store gets the whole row where it can, since it keeps no operand in a blob file. The batch must hold no other
+/// change of the key.
+void Replica::add_large_change(KeyValueStore::Batch& batch, BytesView key, size_t prefix_size,
+                               const MutationView::Change& change) {
+  const bool in_top = change.place != Place::row || change.clustering.empty();
+  cache_.erase(in_top ? top_key(key.substr(0, prefix_size)) : row_key(key));
+  slices_.erase(key);
+  const Result<std::optional<Bytes>> stored = store_.get(key);
+  if (!stored) return batch.merge(key, change.value);  // the store has noted its damage
+  if (!*stored || version_supersedes(key, **stored, change.value)) return batch.put(key, change.value);
+  Bytes merged;
+  if (merge_versions(key, {**stored, change.value}, merged) && is_worth_rewriting(merged, change.value))
+    batch.put(key, merged);
+  else
+    batch.merge(key, change.value);
 }
 
 void Replica::clear_caches() {

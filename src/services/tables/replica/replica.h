@@ -29,6 +29,8 @@ inline constexpr uint32_t hints_table = 1, batches_table = 2, facts_table = 3;
 
 /// How a store of tables merges versions of what lies under one key.
 MergeFunction merge_function();
+/// Each row of this size or more has a blob file of its own (docs/design/store.md).
+inline constexpr size_t blob_row_bytes = 2 << 20;
 
 struct ReplicaOptions {
   uint64_t max_pending_bytes = 64 << 20;  // appended and not applied yet, or one write; else overloaded
@@ -165,6 +167,8 @@ class Replica {
   void prefetch_tops(size_t from) const;
   Status add_to(KeyValueStore::Batch& batch, uint8_t kind, BytesView payload);
   Status add_change(KeyValueStore::Batch& batch, BytesView key, size_t prefix_size, const MutationView::Change& change);
+  void add_large_change(KeyValueStore::Batch& batch, BytesView key, size_t prefix_size,
+                        const MutationView::Change& change);
   Status add_own(KeyValueStore::Batch& batch, BytesView payload);
   Status add_purge(KeyValueStore::Batch& batch, BytesView payload);
   Status add_shared(KeyValueStore::Batch& batch, BytesView payload);

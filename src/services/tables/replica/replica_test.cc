@@ -1,5 +1,6 @@
 #include "services/tables/replica/replica_test.h"
 
+#include <deque>
 #include <map>
 #include <set>
 
@@ -463,6 +464,84 @@ TEST(Replica, WhatWasSharedDoesNotComeBackFromTheLogOfALostStore) {
 }
 
 /// Every way to read gives the same bytes with a cache as without one, whatever was read and written before.
+/// Writes rows whose cells are given by column, and compares what is read with the merge of all versions.
+struct LargeRows : Rig {
+  std::map<int, Row> expected;
+  std::deque<Bytes> values;  // rows refer to them
+
+  LargeRows() {
+    segment_bytes = memtable_bytes = 64 << 20;
+    run(open());
+  }
+  void add(Mutation& mutation, int row, uint32_t column, size_t bytes, int64_t at) {
+    Row version = row_of(values.emplace_back(bytes, static_cast<char>('a' + at)), at);
+    version.cells[0].column = column;
+    mutation.add_row(clustering(row), version);
+    expected[row] = merge_rows(expected[row], version);
+  }
+  Bytes mutation(int row, uint32_t column, size_t bytes, int64_t at) {
+    Mutation made(table, 1, "k");
+    add(made, row, column, bytes, at);
+    return std::move(made).take();
+  }
+  void succeed(Task<Status> task) {
+    run([](Task<Status> inner) -> Task<void> { must(co_await std::move(inner)); }(std::move(task)));
+  }
+  void write(std::vector<Bytes> mutations) { succeed(replica->write_many(std::move(mutations), Durability::synced)); }
+  void check() {
+    for (const auto& [row, merged] : expected) {
+      ReadCommand command = whole("k");
+      command.slices = {{clustering(row), clustering(row + 1)}};
+      const Bytes answer = must(replica->read(command));
+      Bytes encoded;
+      encode_row(merged, encoded);
+      EXPECT_TRUE(must(ReadResult::decode(answer)).partitions.at(0).rows.at(0).row == encoded) << row;
+    }
+  }
+  size_t count_blob_files() {
+    succeed(store->flush());
+    const auto is_blob = [](const DirectoryEntry& entry) { return entry.name.ends_with(".blob"); };
+    return static_cast<size_t>(std::ranges::count_if(must(files().list("store")), is_blob));
+  }
+};
+
+TEST(Replica, ALargeRowHasABlobFileThatGoesWhenTheRowIsReplaced) {
+  LargeRows rows;
+  rows.write({rows.mutation(0, 3, blob_row_bytes, 1), rows.mutation(1, 3, blob_row_bytes, 1)});
+  EXPECT_EQ(rows.count_blob_files(), 2u);
+  rows.write({rows.mutation(0, 3, blob_row_bytes, 2)});
+  EXPECT_EQ(rows.count_blob_files(), 3u);
+  rows.succeed(rows.store->compact({.first = {}, .last = {}}, KeyValueStore::LargeValues::stay));
+  EXPECT_EQ(rows.count_blob_files(), 2u);
+  rows.check();
+}
+
+TEST(Replica, ALargeChangeKeepsTheOtherVersionsOfItsRow) {
+  LargeRows rows;
+  // Behind a small change that is applied in the same turn.
+  rows.write({rows.mutation(0, 4, 10, 1), rows.mutation(0, 3, blob_row_bytes, 2)});
+  // Behind a change in the same mutation.
+  Mutation both(table, 1, "k");
+  rows.add(both, 1, 4, 10, 1);
+  rows.add(both, 1, 3, blob_row_bytes, 2);
+  rows.write({std::move(both).take()});
+  // With an older timestamp than the row, which is cached.
+  rows.write({rows.mutation(2, 3, 10, 5)});
+  rows.check();
+  rows.write({rows.mutation(2, 3, blob_row_bytes, 1), rows.mutation(2, 4, blob_row_bytes, 1)});
+  rows.check();
+  // Onto a row in a blob file: a small change, and large ones of other columns.
+  EXPECT_GT(rows.count_blob_files(), 0u);
+  rows.write({rows.mutation(0, 4, 10, 3)});
+  for (uint32_t column = 5; column < 8; ++column) rows.write({rows.mutation(0, column, blob_row_bytes, 4)});
+  rows.check();
+  rows.restart(sim::Crash::kill);
+  rows.check();
+  rows.succeed(rows.store->flush());
+  rows.succeed(rows.store->compact());
+  rows.check();
+}
+
 TEST(Replica, TheRowCacheChangesNothing) {
   for (uint64_t seed = 1; seed <= 30; ++seed) {
     Rig cached(seed), plain(seed);

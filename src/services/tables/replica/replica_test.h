@@ -17,6 +17,7 @@ inline KeyValueStore::Options store_options(uint64_t memtable_bytes) {
   KeyValueStore::Options options;
   options.background_compaction = false;
   options.memtable_bytes = memtable_bytes;
+  options.blob_bytes_min = options.blob_file_bytes = blob_row_bytes;
   options.merge = merge_function();
   options.supersedes = version_supersedes;
   return options;

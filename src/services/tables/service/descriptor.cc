@@ -52,6 +52,7 @@ Task<Result<std::unique_ptr<ShardStore>>> open_row_store(ShardStoreContext conte
   options.memtable_bytes = context.tuning.memtable_bytes;
   options.block_cache_bytes = context.tuning.block_cache_bytes;
   options.background_compaction = context.tuning.background_compaction;
+  options.blob_bytes_min = options.blob_file_bytes = blob_row_bytes;
   options.merge = merge_function();
   options.supersedes = version_supersedes;
   CO_TRY(std::unique_ptr<KeyValueStore> opened, co_await KeyValueStore::open(context.disk, options));
