@@ -1,6 +1,7 @@
 #include "services/tables/cql/system_rows.h"
 
 #include "engine/base/assert.h"
+#include "engine/base/work.h"
 #include "services/tables/language/literal.h"
 #include "services/tables/language/parser.h"
 
@@ -18,6 +19,7 @@ void append_element(BytesView value, ByteWriter& out) {
 RowMaker& RowMaker::raw(std::string_view column, Bytes value) {
   const tables::Column* found = table_.find(column);
   ASSERT(found != nullptr);
+  spend_work(1);
   row_[static_cast<size_t>(found - table_.columns.data())] = std::move(value);
   return *this;
 }

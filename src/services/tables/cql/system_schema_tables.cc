@@ -1,4 +1,6 @@
 // system_schema and system_virtual_schema: what the node has, as tables.
+#include "engine/runtime/channel.h"
+#include "engine/runtime/slices.h"
 #include "services/tables/cql/describe.h"
 #include "services/tables/cql/plan_views.h"
 #include "services/tables/cql/system_rows.h"
@@ -54,12 +56,14 @@ constexpr OptionColumn option_columns[] = {
 using VisitTable = std::function<void(const Table&)>;
 
 /// The tables that system_schema lists: those of users, their views, and those that Cassandra keeps itself.
-void each_real_table(const Schema& schema, const VirtualTables& tables, const VisitTable& visit) {
+std::vector<tables::TablePtr> real_tables(const Schema& schema, const VirtualTables& tables) {
+  std::vector<tables::TablePtr> all;
   for (const auto& [name, keyspace] : schema.keyspaces())
-    for (const tables::TablePtr& table : keyspace.tables_and_views()) visit(*table);
+    std::ranges::move(keyspace.tables_and_views(), std::back_inserter(all));
   for (const auto& [name, in_keyspace] : tables.keyspaces())
     if (is_system_keyspace(name))
-      for (const auto& [table_name, table] : in_keyspace) visit(*table->table());
+      for (const auto& [table_name, table] : in_keyspace) all.push_back(table->table());
+  return all;
 }
 
 void each_virtual_table(const VirtualTables& tables, const VisitTable& visit) {
@@ -185,15 +189,47 @@ void index_rows(const Table& table, const Table& of, Rows& rows) {
   }
 }
 
-/// A table of system_schema with rows for each table.
-FunctionTable::Function for_each_table(const Schema& schema, const VirtualTables& tables,
-                                       void (*make)(const Table&, const Table&, Rows&)) {
-  return [&schema, &tables, make](const Table& of) {
+/// A table of system_schema with rows for each table. Its reads give way, since a schema may have a million columns.
+class TableOfTables final : public VirtualTable {
+ public:
+  using AddRows = void (*)(const Table& table, const Table& of, Rows& rows);
+
+  TableOfTables(tables::TablePtr table, const Schema& schema, const VirtualTables& tables, AddRows add_rows)
+      : table_(std::move(table)), schema_(schema), tables_(tables), add_rows_(add_rows) {}
+
+  const tables::TablePtr& table() const override { return table_; }
+
+  Task<tables::Served<tables::ReadPage>> read(const tables::ReadCommand& command, const QueryOptions&) const override {
+    std::vector<tables::TablePtr> listed = real_tables(schema_, tables_);
+    if (command.single)
+      std::erase_if(listed, [&](const auto& each) { return each->keyspace != command.partition_key; });
+    size_t columns = 0;
+    for (const tables::TablePtr& each : listed) columns += each->columns.size();
+    Semaphore::Permit turn;
+    if (columns > many_columns) turn = co_await large_reads_.acquire();
+    tables::ReadPage page;
+    co_await in_slices([&] { page = read_rows(listed, command); });
+    co_return page;
+  }
+
+ private:
+  /// Reads of more columns run one at a time, since each holds all their rows.
+  static constexpr size_t many_columns = 5000;
+
+  tables::ReadPage read_rows(std::span<const tables::TablePtr> listed, const tables::ReadCommand& command) const {
     Rows rows;
-    each_real_table(schema, tables, [&](const Table& table) { make(table, of, rows); });
-    return rows;
-  };
-}
+    for (const tables::TablePtr& each : listed) add_rows_(*each, *table_, rows);
+    tables::ReadPage page = read_virtual(*table_, rows, command);
+    for (; !rows.empty(); rows.pop_back()) spend_work(1);
+    return page;
+  }
+
+  const tables::TablePtr table_;
+  const Schema& schema_;
+  const VirtualTables& tables_;
+  const AddRows add_rows_;
+  mutable Semaphore large_reads_{1};
+};
 
 std::vector<std::string> with_options(std::vector<std::string> columns) {
   for (const auto& option : option_columns) columns.push_back(std::string(option.name) + " " + option.type);
@@ -253,27 +289,28 @@ void add_schema_tables(VirtualTables& tables, const Schema& schema) {
   tables.add(function_table("system_schema", "keyspaces",
                             {"p keyspace_name text", "durable_writes boolean", "replication frozen<map<text, text>>"},
                             [&schema, &tables](const Table& of) { return keyspaces_rows(schema, tables, of); }));
-  tables.add(function_table("system_schema", "tables",
-                            with_options({"p keyspace_name text", "c table_name text", "flags frozen<set<text>>"}),
-                            for_each_table(schema, tables, table_row)));
-  tables.add(
-      function_table("system_schema", "columns", columns_columns(), for_each_table(schema, tables, column_rows)));
-  tables.add(function_table("system_schema", "dropped_columns",
-                            {"p keyspace_name text", "c table_name text", "c column_name text",
-                             "dropped_time timestamp", "kind text", "type text"},
-                            for_each_table(schema, tables, dropped_rows)));
   tables.add(function_table(
       "system_schema", "types",
       {"p keyspace_name text", "c type_name text", "field_names frozen<list<text>>", "field_types frozen<list<text>>"},
       [&schema](const Table& of) { return types_rows(schema, of); }));
-  tables.add(function_table("system_schema", "indexes",
-                            {"p keyspace_name text", "c table_name text", "c index_name text", "kind text",
-                             "options frozen<map<text, text>>"},
-                            for_each_table(schema, tables, index_rows)));
-  tables.add(function_table("system_schema", "views",
-                            with_options({"p keyspace_name text", "c view_name text", "base_table_id uuid",
-                                          "base_table_name text", "include_all_columns boolean", "where_clause text"}),
-                            for_each_table(schema, tables, view_rows)));
+  const auto add = [&](const char* name, const std::vector<std::string>& columns, TableOfTables::AddRows add_rows) {
+    tables.add(
+        std::make_unique<TableOfTables>(declare_table("system_schema", name, columns), schema, tables, add_rows));
+  };
+  add("tables", with_options({"p keyspace_name text", "c table_name text", "flags frozen<set<text>>"}), table_row);
+  add("columns", columns_columns(), column_rows);
+  add("dropped_columns",
+      {"p keyspace_name text", "c table_name text", "c column_name text", "dropped_time timestamp", "kind text",
+       "type text"},
+      dropped_rows);
+  add("indexes",
+      {"p keyspace_name text", "c table_name text", "c index_name text", "kind text",
+       "options frozen<map<text, text>>"},
+      index_rows);
+  add("views",
+      with_options({"p keyspace_name text", "c view_name text", "base_table_id uuid", "base_table_name text",
+                    "include_all_columns boolean", "where_clause text"}),
+      view_rows);
   add_empty_tables(tables);
   add_virtual_schema(tables);
 }

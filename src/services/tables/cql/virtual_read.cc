@@ -4,6 +4,7 @@
 
 #include "engine/base/assert.h"
 #include "engine/base/hash.h"
+#include "engine/base/work.h"
 #include "services/tables/cql/function.h"
 #include "services/tables/replica/partition.h"
 
@@ -76,10 +77,11 @@ Bytes make_row(const tables::Table& table, const VirtualRow& values, ColumnKind 
 ReadPage read_virtual(const tables::Table& table, const std::vector<VirtualRow>& rows, const ReadCommand& command) {
   std::vector<Entry> entries;
   for (const VirtualRow& row : rows) {
+    spend_work(row.size());
     Entry entry = make_entry(table, row);
     if (is_wanted(entry, command)) entries.push_back(std::move(entry));
   }
-  std::ranges::sort(entries, {}, &Entry::at);
+  std::ranges::sort(entries, {}, counting(&Entry::at));
   if (command.reversed) std::ranges::reverse(entries);
   tables::ReadResultWriter out;
   bool complete = true;
@@ -101,6 +103,7 @@ ReadPage read_virtual(const tables::Table& table, const std::vector<VirtualRow>&
       open = &entry;
       in_partition = 0;
     }
+    spend_work(entry.row->size());
     out.add_row(entry.clustering, make_row(table, *entry.row, ColumnKind::regular));
     ++taken;
     ++in_partition;
