@@ -1,6 +1,7 @@
 #include <rocksdb/env.h>
 
 #include <algorithm>
+#include <list>
 
 #include "engine/runtime/real/file.h"
 
@@ -23,7 +24,7 @@ struct Job final : JobBase {
 
 /// State that a disk shares with its jobs, which may complete after it.
 struct Jobs {
-  std::vector<std::shared_ptr<JobBase>> started;  // for the loop
+  std::list<std::shared_ptr<JobBase>> started;  // for the loop
   std::mutex mutex;
   std::condition_variable ended;
   size_t running = 0;
@@ -33,7 +34,7 @@ class RealDisk final : public Disk {
  public:
   RealDisk(RealCore::Impl& core, std::string folder) : core_(core), folder_(std::move(folder)) {}
   ~RealDisk() override {
-    for (auto& job : std::exchange(jobs_->started, {})) job->drop();
+    for (const auto& job : jobs_->started) job->drop();
     std::unique_lock lock(jobs_->mutex);
     jobs_->ended.wait(lock, [&] { return jobs_->running == 0; });
   }
@@ -114,16 +115,16 @@ class RealDisk final : public Disk {
     auto job = std::make_shared<Job<T>>();
     job->work = std::move(work);
     job->done = std::move(done);
-    jobs_->started.push_back(job);
+    const auto place = jobs_->started.insert(jobs_->started.end(), job);
     {
       std::lock_guard lock(jobs_->mutex);
       ++jobs_->running;
     }
     // The job travels to the pool and back, so that it is destroyed in the loop's thread.
-    core_.pool.submit([&core = core_, jobs = jobs_, job = std::move(job)]() mutable {
+    core_.pool.submit([&core = core_, jobs = jobs_, place, job = std::move(job)]() mutable {
       job->outcome.emplace(job->work());
-      boost::asio::post(core.io, [jobs, job = std::move(job)] {
-        std::erase(jobs->started, job);
+      boost::asio::post(core.io, [jobs, place, job = std::move(job)] {
+        jobs->started.erase(place);
         if (auto callback = std::exchange(job->done, nullptr)) callback(std::move(*job->outcome));
       });
       std::lock_guard lock(jobs->mutex);
