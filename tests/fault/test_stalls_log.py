@@ -120,7 +120,7 @@ def test_requests_with_a_million_elements(watched, leader):
 
 
 def test_a_topic_with_the_most_partitions(watched):
-    measure(watched, "CreateTopics of 10,000 partitions", lambda: create(watched, b"wide", 10_000, 1))
+    measure(watched, "CreateTopics of 10,000 partitions", lambda: create(watched, b"wide", 10_000, len(watched.nodes)))
     topics = array([text(b"wide")])
     answers = alone_and_in_a_crowd(watched, "Metadata of that topic", lambda: ask(watched, 0, METADATA, 1, topics))
     assert all(text(b"wide") + struct.pack(">?i", False, 10_000) in answer for answer in answers)

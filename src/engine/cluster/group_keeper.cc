@@ -5,6 +5,7 @@
 #include "engine/cluster/defects.h"
 #include "engine/cluster/node_sets.h"
 #include "engine/raft/host.h"
+#include "engine/runtime/slices.h"
 
 namespace asterism {
 
@@ -12,6 +13,9 @@ namespace {
 
 constexpr Duration look_again_after = 100ms;  // while groups move, or something could not be told
 constexpr Duration time_to_tell = 5s;
+/// A new group holds an election, creates its files, and sends heartbeats until it rests. Thousands at once would delay
+/// the heartbeats and the disk's work of all other groups.
+constexpr size_t new_groups_in_round = 100;
 /// A replica has caught up when it lacks no more than a leader sends without waiting.
 constexpr uint64_t caught_up_bytes = raft::Config().max_inflight_bytes;
 
@@ -77,11 +81,15 @@ Task<void> GroupKeeper::run() {
   while (true) {
     while (!metadata_changed_ && !leaders_changed_ && !moving_ && damaged_.empty()) co_await news_.wait();
     replace_damaged();
-    if (std::exchange(metadata_changed_, false)) begin_and_end();
+    if (metadata_changed_) {
+      while (std::exchange(metadata_changed_, false)) co_await end_departed();
+      begin_arrived();
+    }
     leaders_changed_ = false;
     co_await look_at_led();
     co_await look_at_leaderless();
-    if (moving_) co_await sleep_for(look_again_after);
+    if (moving_ || has_postponed_) co_await sleep_for(look_again_after);
+    metadata_changed_ |= has_postponed_;
   }
 }
 
@@ -90,25 +98,45 @@ const GroupKeeper::Machines* GroupKeeper::machines_of(const GroupInfo& group) co
   return it == machines_.end() ? nullptr : &it->second;
 }
 
-void GroupKeeper::begin_and_end() {
-  const bool knows_past = started_at_ != UINT64_MAX;
+Task<void> GroupKeeper::end_departed() {
+  if (started_at_ == UINT64_MAX) co_return;  // the metadata may be outdated
+  Slicer slicer;
   for (auto it = open_.begin(); it != open_.end();) {
-    const GroupInfo* group = cluster_.groups().find(it->first);
-    if (!knows_past || keeps_copy(group, self_)) {
-      ++it;
-      continue;
-    }
-    host_.remove_group(it->first);
-    it->second->close(it->first);
-    ended_.erase(it->first);
-    it = open_.erase(it);
+    const auto [id, machines] = *it++;
+    if (keeps_copy(cluster_.groups().find(id), self_)) continue;
+    host_.remove_group(id);
+    machines->close(id);
+    ended_.erase(id);
+    open_.erase(id);
+    co_await slicer.after_call();
+    it = open_.upper_bound(id);
   }
+}
+
+void GroupKeeper::begin_arrived() {
+  const bool knows_past = started_at_ != UINT64_MAX;
+  std::vector<const GroupInfo*> created;
   for (const auto& [id, group] : cluster_.groups().all()) {
+    if (!group.holds(self_) || open_.contains(id) || machines_of(group) == nullptr) continue;
     // What becomes of the files of a lost group depends on who else has it now.
     const bool must_know_past = host_.lost_its_log() && !host_.was_replayed(id);
-    if (group.holds(self_) && !open_.contains(id) && (knows_past || !must_know_past)) begin(group);
+    if (group.made > started_at_)
+      created.push_back(&group);
+    else if (knows_past || !must_know_past)
+      begin(group);
   }
   begun_all_ = knows_past;
+  std::erase_if(latest_created_, [this](ShardId id) {
+    const group::KeptLog* kept = host_.kept_log(id);
+    return kept == nullptr || !kept->creates_files();
+  });
+  // The latest go first, so that a small topic does not wait for a large one.
+  const size_t count = std::min(created.size(), new_groups_in_round - latest_created_.size());
+  for (const GroupInfo* group : std::span(created).last(count)) {
+    begin(*group);
+    latest_created_.push_back(group->id);
+  }
+  has_postponed_ = count < created.size() && !host_.stopped();
 }
 
 void GroupKeeper::begin(const GroupInfo& group, bool lost) {

@@ -39,6 +39,7 @@ class GroupKeeper {
   /// the node has heard what was agreed on while it was away.
   void start();
   /// Whether the node knows what was agreed on while it was away, and has begun all groups that lie on it by that.
+  /// Groups that were created later begin a hundred at a time.
   bool has_begun_all() const { return begun_all_; }
 
   /// Whether the group lies here, and does not run because its files are damaged.
@@ -62,7 +63,8 @@ class GroupKeeper {
   Task<void> run();
   Task<void> learn_past();
   const Machines* machines_of(const GroupInfo& group) const;
-  void begin_and_end();
+  Task<void> end_departed();
+  void begin_arrived();
   void begin(const GroupInfo& group, bool lost = false);
   void replace_damaged();
   bool is_gone(NodeId node) const;
@@ -85,9 +87,11 @@ class GroupKeeper {
   std::map<ShardId, const Machines*> open_;
   std::set<ShardId> damaged_;  // as the host has told, and not looked at yet
   std::set<ShardId> ended_;
+  std::vector<ShardId> latest_created_;  // begun in the last round, or earlier and still without their files
   /// Index in the metadata log up to which a group may have been here before; all, until the past is known.
   uint64_t started_at_ = UINT64_MAX;
   bool metadata_changed_ = false, leaders_changed_ = false, moving_ = false, begun_all_ = false;
+  bool has_postponed_ = false;  // new groups, which begin in a later round
   WaitQueue news_;
   TaskGroup tasks_;
 };

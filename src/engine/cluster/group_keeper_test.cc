@@ -1,4 +1,4 @@
-// Groups that move while members change, on simulated machines.
+// Groups that are created, and that move while members change, on simulated machines.
 #include <gtest/gtest.h>
 
 #include "engine/cluster/test_member.h"
@@ -26,7 +26,7 @@ struct Note final : group::StoredMachine {
   }
 };
 
-/// The command of its section creates the groups, with as many copies as its byte says.
+/// The command of its section creates groups: a byte for their copies, their count as u32, and their scope.
 struct Node final : TestMember, MetadataSection {
   std::map<ShardId, std::unique_ptr<Note>> notes;
 
@@ -50,16 +50,18 @@ struct Node final : TestMember, MetadataSection {
     co_return Status();
   }
   Result<Bytes> apply(uint64_t index, BytesView command) override {
-    cluster.create_groups("note/", 0, groups, static_cast<uint32_t>(command[0]), index);
+    ByteReader in(command);
+    const uint32_t copies = in.u8(), count = in.u32_le();
+    cluster.create_groups("note/" + std::string(in.sized()), 0, count, copies, index);
     return Bytes();
   }
   Bytes snapshot() const override { return {}; }
   Status restore(BytesView) override { return {}; }
 };
 
-class CancelledJoin : public testing::TestWithParam<std::tuple<char, bool>> {
+class Keepers : public testing::Test {
  protected:
-  CancelledJoin() {
+  Keepers() {
     for (size_t i = 0; i <= newcomer; ++i)
       simulation.add_machine({}).set_process([](sim::Machine& m) { return std::make_unique<Node>(m); });
     for (size_t i = 0; i < founders; ++i) simulation.machine(i).start();
@@ -75,6 +77,33 @@ class CancelledJoin : public testing::TestWithParam<std::tuple<char, bool>> {
     EXPECT_TRUE(simulation.run_until([&] { return outcome.has_value(); }, 120s));
     return std::move(*outcome);
   }
+  Result<Bytes> create(uint8_t copies, uint32_t count, BytesView name = {}) {
+    Bytes command;
+    ByteWriter out(command);
+    out.u8(copies);
+    out.u32_le(count);
+    out.sized(name);
+    return run(node(0).metadata.propose("notes", std::move(command), soon()));
+  }
+
+  sim::Simulation simulation{1};
+};
+
+TEST_F(Keepers, BeginManyNewGroupsInRoundsAndALaterOneFirst) {
+  constexpr uint32_t many = 600;
+  ASSERT_TRUE(create(3, many, "many"));
+  ASSERT_TRUE(create(3, 1, "one"));
+  const ShardId later = node(0).cluster.groups().all().rbegin()->first;
+  ASSERT_TRUE(simulation.run_until([&] { return node(0).notes.contains(later); }, 10s));
+  EXPECT_LT(node(0).notes.size(), many / 2);
+  const auto all_are_led = [&] {
+    return std::ranges::all_of(node(0).cluster.groups().all(), [](const auto& each) { return each.second.term > 0; });
+  };
+  EXPECT_TRUE(simulation.run_until(all_are_led, 10s));
+}
+
+class CancelledJoin : public Keepers, public testing::WithParamInterface<std::tuple<uint8_t, bool>> {
+ protected:
   Result<Bytes> change(Bytes command) {
     return run(node(0).metadata.propose(ClusterState::section_name, std::move(command), soon()));
   }
@@ -86,13 +115,11 @@ class CancelledJoin : public testing::TestWithParam<std::tuple<char, bool>> {
         return id;
     return {};
   }
-
-  sim::Simulation simulation{1};
 };
 
 TEST_P(CancelledJoin, LosesNothingOfAGroupWhoseVoterTheNewcomerAlreadyIs) {
   const auto [copies, restarts] = GetParam();
-  ASSERT_TRUE(run(node(0).metadata.propose("notes", Bytes(1, copies), soon())));
+  ASSERT_TRUE(create(copies, groups));
   const auto placed = node(0).cluster.groups().all();
   for (const auto& [id, group] : placed) ASSERT_TRUE(run(node(0).group_client().propose(id, "kept", soon())));
 
@@ -119,7 +146,7 @@ TEST_P(CancelledJoin, LosesNothingOfAGroupWhoseVoterTheNewcomerAlreadyIs) {
 }
 
 INSTANTIATE_TEST_SUITE_P(CopiesAndRestarts, CancelledJoin,
-                         testing::Combine(testing::Values<char>(1, 2), testing::Bool()));
+                         testing::Combine(testing::Values<uint8_t>(1, 2), testing::Bool()));
 
 }  // namespace group_keeper_test
 }  // namespace asterism

@@ -91,6 +91,8 @@ class KeptLog {
   void report_damage(Error error);
   /// Whether adopt_files() is applying the entries.
   bool adopts() const { return adopts_; }
+  /// Whether its first entry is on its way to the disk, which takes several syncs.
+  bool creates_files() const { return changing_ && (!log_ || log_->end() == 0); }
   /// Reads and checks some entries from this index on. Calls back with the index to go on from; 0 at the end.
   void scrub(LogIndex from, Callback<LogIndex> done);
   /// Deletes the files. Nothing may be done with it afterwards. Errors: corrupt (damaged files stay), io.

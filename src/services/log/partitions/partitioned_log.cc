@@ -85,6 +85,14 @@ void PartitionedLog::close(ShardId group) {
 
 Task<void> PartitionedLog::erase(std::shared_ptr<Partition> partition, std::shared_ptr<Event> removed) {
   while (partition.use_count() > 1) co_await sleep_for(leader_poll);
+  // The files of thousands of partitions would keep the disk's threads from all other work.
+  constexpr size_t removals_at_once = 16;
+  latest_removals_.push_back(removed);
+  if (latest_removals_.size() > removals_at_once) {
+    const std::shared_ptr<Event> earlier = std::move(latest_removals_.front());
+    latest_removals_.pop_front();
+    co_await earlier->wait();
+  }
   const ShardId group = partition->group();
   Status erased = co_await partition->erase();
   partition.reset();

@@ -1,6 +1,7 @@
 // The log on one node: its partitions, and what all protocols do with topics.
 #pragma once
 
+#include <deque>
 #include <unordered_map>
 
 #include "front/service/service.h"
@@ -116,7 +117,8 @@ class PartitionedLog {
   std::function<bool(const std::string&)> is_resting_;
   RecentBatches recent_;
   std::unordered_map<ShardId, std::shared_ptr<Partition>> partitions_;
-  std::map<ShardId, std::shared_ptr<Event>> removed_;  // whose files are still there
+  std::map<ShardId, std::shared_ptr<Event>> removed_;   // whose files are still there
+  std::deque<std::shared_ptr<Event>> latest_removals_;  // of these; a further one waits for the first
   GroupMemory group_memory_{.bytes_max = third_of_memory(context_)};
   std::map<ShardId, std::shared_ptr<Coordinator>> coordinators_;
   uint64_t next_producer_ = 0, producers_end_ = 0;
