@@ -199,7 +199,8 @@ void Host::carry_out(Group& group) {
   if (output.soft_state) {
     const bool lost = group.role == Role::leader && output.soft_state->role != Role::leader;
     group.role = output.soft_state->role;
-    counters_.elections += group.role == Role::pre_candidate && output.soft_state->term != Term();
+    const bool has_had_leader = group.log->last_index() != LogIndex();  // a new group may need several attempts
+    counters_.elections += group.role == Role::pre_candidate && has_had_leader;
     if (group.role == Role::leader)
       for (NodeId node : unreachable_) group.raft->report_unreachable(node);
     if (lost) fail_waiters(group, ErrorCode::closed, "leadership was lost before the entry was committed");
