@@ -1,6 +1,5 @@
 #include "front/service/json_body.h"
 
-#include <boost/json/monotonic_resource.hpp>
 #include <boost/json/parse.hpp>
 #include <boost/json/stream_parser.hpp>
 
@@ -8,11 +7,11 @@
 
 namespace asterism {
 
-Task<boost::json::value> parse_json_body(BytesView text, boost::json::error_code& error) {
+Task<boost::json::value> parse_json_body(BytesView text, JsonArena& arena, boost::json::error_code& error) {
   constexpr size_t piece_bytes = 16 << 10;
   if (text.size() <= piece_bytes) co_return boost::json::parse(text, error);
   boost::json::stream_parser parser;
-  parser.reset(boost::json::make_shared_resource<boost::json::monotonic_resource>());
+  parser.reset(&arena);
   Slicer slicer;
   for (size_t done = 0; done < text.size(); done += piece_bytes) {
     parser.write(text.substr(done, piece_bytes), error);

@@ -1,6 +1,7 @@
 // The JSON of a request that may have megabytes.
 #pragma once
 
+#include <boost/json/monotonic_resource.hpp>
 #include <boost/json/value.hpp>
 
 #include "engine/base/bytes.h"
@@ -8,8 +9,10 @@
 
 namespace asterism {
 
-/// As boost::json::parse(), and a long text in slices. Its values then lie in one arena, which is freed with
-/// the last of them and of their copies: keep none beyond the request.
-Task<boost::json::value> parse_json_body(BytesView text, boost::json::error_code& error);
+using JsonArena = boost::json::monotonic_resource;
+
+/// As boost::json::parse(), and a long text in slices. Its values then lie in the arena, and their destructors visit no
+/// items. The arena must outlive them and all their copies, which lie there too.
+Task<boost::json::value> parse_json_body(BytesView text, JsonArena& arena, boost::json::error_code& error);
 
 }  // namespace asterism

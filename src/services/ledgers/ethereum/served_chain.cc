@@ -40,7 +40,8 @@ Status status_of_response(BytesView members) {
 
 Task<Bytes> ServedChain::answer(Bytes request, Caller caller) {
   json::error_code error;
-  json::value parsed = co_await parse_json_body(request, error);
+  JsonArena arena;
+  json::value parsed = co_await parse_json_body(request, arena, error);
   if (error) co_return encode_response(nullptr, encode_error({.code = RpcError::malformed, .message = "parse error"}));
   json::array* batch = parsed.if_array();
   if (batch == nullptr) co_return co_await answer_one(parsed, caller);

@@ -3,7 +3,6 @@
 #include <boost/json.hpp>
 
 #include "engine/base/utf8.h"
-#include "engine/runtime/slices.h"
 #include "front/access/over_limit.h"
 #include "front/service/json_body.h"
 #include "front/service/json_router.h"
@@ -311,17 +310,6 @@ class ManagementCall {
   std::vector<Bytes> words_;
 };
 
-/// Each value has a destructor, and definitions may have millions.
-Task<void> shorten_lists(json::object& body) {
-  constexpr size_t items_at_once = 1000;
-  Slicer slicer;
-  for (auto& member : body)
-    for (json::array* list = member.value().if_array(); list != nullptr && list->size() > items_at_once;) {
-      list->resize(list->size() - items_at_once);
-      co_await slicer.after_call();
-    }
-}
-
 Task<HttpResponse> manage(Broker& broker, HttpRequest request) {
   if (!is_same_origin(request))
     co_return management_error({ErrorCode::unauthorized, "pages from elsewhere may not ask"});
@@ -333,11 +321,11 @@ Task<HttpResponse> manage(Broker& broker, HttpRequest request) {
     co_return refusal;
   }
   boost::system::error_code error;
-  json::value body = co_await parse_json_body(request.body.empty() ? BytesView("{}") : request.body, error);
+  JsonArena arena;
+  json::value body = co_await parse_json_body(request.body.empty() ? BytesView("{}") : request.body, arena, error);
   if (!body.is_object()) co_return management_error({ErrorCode::invalid_argument, "the body is no JSON object"});
   ManagementCall call(broker, request, std::move(*user), body.as_object());
   Result<HttpResponse> response = co_await call.serve();
-  co_await shorten_lists(body.as_object());
   co_return response ? std::move(*response) : management_error(response.error());
 }
 

@@ -123,7 +123,8 @@ Task<HttpResponse> Server::answer(HttpRequest request, ledgers::Caller caller) {
   std::optional<std::string> wallet_name;
   if (request.path.starts_with(wallet_path)) wallet_name = request.path.substr(wallet_path.size());
   boost::system::error_code parse_error;
-  Json body = co_await parse_json_body(request.body, parse_error);
+  JsonArena arena;
+  Json body = co_await parse_json_body(request.body, arena, parse_error);
   if (parse_error) {
     const object json{{"result", nullptr}, {"error", error_json({Code::parse, "Parse error"})}, {"id", nullptr}};
     co_return HttpResponse::json(500, to_text(json) + "\n");
