@@ -50,21 +50,27 @@ void LoopMeter::report_hold() {
       {.account = longest_part_.account, .operation = longest_part_.operation, .time = time, .ended = part_began_});
 }
 
+static void forget_old(std::vector<LoopMeter::Timed>& requests, Instant now) {
+  std::erase_if(requests, [now](const auto& each) { return now - each.ended > LoopMeter::slow_requests_kept_for; });
+}
+
 void LoopMeter::note_request(std::string_view operation, Duration time) {
   if (time < slow_request_least) return;
-  slow_requests_ = slow_requests();
+  const Instant now = clock_.now();
+  forget_old(slow_requests_, now);
+  // On an overloaded node every request is slow.
+  if (slow_requests_.size() == slow_requests_max && time <= slow_requests_.back().time) return;
   const auto place = std::ranges::upper_bound(slow_requests_, time, std::greater(), &Timed::time);
   slow_requests_.insert(place, {.account = thread_work.account,
                                 .operation = std::string(operation.substr(0, operation_bytes_max)),
                                 .time = time,
-                                .ended = clock_.now()});
+                                .ended = now});
   if (slow_requests_.size() > slow_requests_max) slow_requests_.pop_back();
 }
 
 std::vector<LoopMeter::Timed> LoopMeter::slow_requests() const {
   std::vector<Timed> recent = slow_requests_;
-  const Instant now = clock_.now();
-  std::erase_if(recent, [now](const Timed& request) { return now - request.ended > slow_requests_kept_for; });
+  forget_old(recent, clock_.now());
   return recent;
 }
 
