@@ -83,10 +83,10 @@ Task<void> BlockedCommand::wait() {
   }
 }
 
-Task<Result<proto::Outcome>> BlockedCommand::run_again() {
+Task<Result<OutcomePtr>> BlockedCommand::run_again() {
   proto::Calls calls = retry();
   const Machine* own = server_.context.defects.has(defect::pop_without_log) ? server_.groups.replica(group_) : nullptr;
-  if (own != nullptr) co_return own->read(calls, Stage::Mode::trial);
+  if (own != nullptr) co_return std::make_unique<proto::Outcome>(own->read(calls, Stage::Mode::trial));
   co_return co_await client_.run(group_, calls, writes_);
 }
 
@@ -101,13 +101,14 @@ Task<std::optional<Bytes>> BlockedCommand::answer() {
     co_await wait();
     if (client_.link.has_ended()) co_return std::nullopt;
     if (ended_with_) break;
-    Result<proto::Outcome> outcome = co_await run_again();
-    if (outcome && !outcome->has_block()) pass_precedences(*outcome);
-    // It blocks again if another client was quicker.
-    if (!outcome)
+    Result<OutcomePtr> outcome = co_await run_again();
+    if (!outcome) {
       ended_with_ = fail(outcome.error());
-    else if (!outcome->has_block())
-      ended_with_ = std::move(*outcome->mutable_replies());
+      break;
+    }
+    if ((*outcome)->has_block()) continue;  // another client was quicker
+    pass_precedences(**outcome);
+    ended_with_ = std::move(*(*outcome)->mutable_replies());
   }
   if (*ended_with_) co_return std::move(**ended_with_);
   Bytes refusal;

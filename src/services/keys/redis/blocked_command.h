@@ -21,7 +21,7 @@ class BlockedCommand {
   proto::Calls retry() const;
   Task<void> ask_until_ready();
   Task<void> wait();
-  Task<Result<proto::Outcome>> run_again();
+  Task<Result<OutcomePtr>> run_again();
   void pass_precedences(const proto::Outcome& outcome);
 
   Client& client_;

@@ -87,17 +87,16 @@ proto::Calls Client::begin_calls() const {
   return calls;
 }
 
-Task<Result<proto::Outcome>> Client::run(uint32_t group, proto::Calls& calls, bool writes) {
+Task<Result<OutcomePtr>> Client::run(uint32_t group, proto::Calls& calls, bool writes) {
   const bool may_be_stale = reads_stale && !writes && calls.to_watch().empty() && calls.watched().empty();
-  std::optional<proto::Outcome> stale;
+  OutcomePtr outcome;
   if (may_be_stale && server.replicas.for_stale_read(group) != nullptr)
-    stale = co_await server.groups.read_replica(group, calls);
-  Result<proto::Outcome> outcome;
-  if (stale)
-    outcome = std::move(*stale);
-  else
-    outcome = co_await server.run(group, calls, writes);
-  if (!outcome) co_return refusal_of(outcome.error(), writes);
+    outcome = co_await server.groups.read_replica(group, calls);
+  if (outcome == nullptr) {
+    Result<OutcomePtr> ran = co_await server.run(group, calls, writes);
+    if (!ran) co_return refusal_of(ran.error(), writes);
+    outcome = std::move(*ran);
+  }
   database = outcome->database();
   if (writes) written[group] = outcome->version();
   if (blocked == nullptr && !outcome->has_block() && !outcome->subjects().empty() && !server.lines.empty()) {
@@ -111,8 +110,8 @@ Task<Result<proto::Outcome>> Client::run(uint32_t group, proto::Calls& calls, bo
 Task<Result<Bytes>> Client::run_one(uint32_t group, Arguments request, bool writes) {
   proto::Calls calls = begin_calls();
   calls.add_requests(resp::pack(request));
-  CO_TRY(proto::Outcome outcome, co_await run(group, calls, writes));
-  co_return std::move(*outcome.mutable_replies());
+  CO_TRY(OutcomePtr outcome, co_await run(group, calls, writes));
+  co_return std::move(*outcome->mutable_replies());
 }
 
 Task<Result<uint32_t>> Client::find_group(uint32_t slot) {
@@ -253,16 +252,17 @@ Task<Status> Client::run_batch(uint32_t group, const Command& first) {
     calls.add_requests(request);
     bytes += request.size();
   }
-  const Result<proto::Outcome> outcome = co_await run(group, calls, writes);
-  if (!outcome) {
+  const Result<OutcomePtr> ran = co_await run(group, calls, writes);
+  if (!ran) {
     const auto count = static_cast<size_t>(calls.requests_size());
-    for (size_t i = 0; i < count; ++i) reply().error(outcome.error().message);
+    for (size_t i = 0; i < count; ++i) reply().error(ran.error().message);
     answered(count, count, active_at);
     co_return Status();
   }
-  link.output() += outcome->replies();
-  answered(outcome->answered(), outcome->failed(), active_at);
-  if (outcome->has_block()) co_await answer_blocked(group, outcome->block());
+  const proto::Outcome& outcome = **ran;
+  link.output() += outcome.replies();
+  answered(outcome.answered(), outcome.failed(), active_at);
+  if (outcome.has_block()) co_await answer_blocked(group, outcome.block());
   co_return Status();
 }
 

@@ -34,7 +34,7 @@ class Client final : public Subscriber {
   /// With its database, protocol and rights.
   proto::Calls begin_calls() const;
   /// Remembers the database and the version of the outcome. An error has the text of an error reply.
-  Task<Result<proto::Outcome>> run(uint32_t group, proto::Calls& calls, bool writes);
+  Task<Result<OutcomePtr>> run(uint32_t group, proto::Calls& calls, bool writes);
   /// One request with its own reply.
   Task<Result<Bytes>> run_one(uint32_t group, Arguments request, bool writes);
   /// On the cluster's port. Errors: invalid_argument (MOVED).

@@ -105,8 +105,9 @@ Task<Result<size_t>> CommandBatch::run_some(uint32_t group, std::span<const Queu
   calls.set_database(database_);
   for (const Queued& each : queued) calls.add_requests(each.request);
   const bool writes = std::ranges::any_of(queued, &Queued::writes);
-  const Result<proto::Outcome> outcome = co_await server_.run(group, calls, writes);
-  if (!outcome) co_return refusal_of(outcome.error(), writes);
+  const Result<OutcomePtr> ran = co_await server_.run(group, calls, writes);
+  if (!ran) co_return refusal_of(ran.error(), writes);
+  const OutcomePtr& outcome = *ran;
   if (!is_cluster_) database_ = outcome->database();
 
   const size_t answered = outcome->answered() + outcome->has_block();

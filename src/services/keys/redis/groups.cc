@@ -11,7 +11,7 @@ constexpr RpcMethod groups_rpc = 800;
 constexpr uint64_t cache_shares = 4, cache_bytes_min = 64 << 10;
 constexpr size_t question_bytes_wanted = 512 << 10, question_reads_max = 256;
 
-Task<Result<proto::Outcome>> receive(OneShot<proto::Outcome>& outcome) { co_return co_await outcome.receive(); }
+Task<Result<OutcomePtr>> receive(OneShot<OutcomePtr>& outcome) { co_return co_await outcome.receive(); }
 
 }  // namespace
 
@@ -33,25 +33,25 @@ Task<Result<Bytes>> KeyGroups::propose(uint32_t group, const proto::Entry& entry
   return set_.propose(group, entry.SerializeAsString(), deadline());
 }
 
-Task<Result<proto::Outcome>> KeyGroups::write(uint32_t group, proto::Calls& calls) {
+Task<Result<OutcomePtr>> KeyGroups::write(uint32_t group, proto::Calls& calls) {
   constexpr Duration room_poll = 5ms;
   Result<Bytes> bytes;
   for (const Instant until = deadline();; co_await sleep_for(room_poll)) {
     proto::Entry entry;
-    entry.mutable_calls()->Swap(&calls);
+    entry.unsafe_arena_set_allocated_calls(&calls);  // lent, not copied
     Task<Result<Bytes>> proposal = propose(group, entry);
-    entry.mutable_calls()->Swap(&calls);
+    entry.unsafe_arena_release_calls();
     bytes = co_await std::move(proposal);
     if (bytes || bytes.error().code != ErrorCode::overloaded || context_.executor.now() >= until) break;
   }
   CO_TRY_STATUS(bytes);
-  proto::Outcome outcome;
-  if (!outcome.ParseFromString(*bytes)) co_return fail(ErrorCode::corrupt, "an outcome is malformed");
+  auto outcome = std::make_unique<proto::Outcome>();
+  if (!outcome->ParseFromString(*bytes)) co_return fail(ErrorCode::corrupt, "an outcome is malformed");
   co_return outcome;
 }
 
-Task<Result<proto::Outcome>> KeyGroups::read(uint32_t group, proto::Calls& calls) {
-  OneShot<proto::Outcome> outcome;
+Task<Result<OutcomePtr>> KeyGroups::read(uint32_t group, proto::Calls& calls) {
+  OneShot<OutcomePtr> outcome;
   reads_[group].waiting.push_back({&calls, outcome.sender()});
   if (!std::exchange(reads_[group].is_asking, true)) tasks_.spawn(ask_all(group));
   co_return co_await with_deadline(deadline(), receive(outcome));
@@ -61,29 +61,34 @@ Task<void> KeyGroups::ask_all(uint32_t group) {
   std::deque<Read>& waiting = reads_[group].waiting;
   while (!waiting.empty()) {
     proto::Question question;
+    auto& asked_calls = *question.mutable_reads()->mutable_calls();
     std::vector<Read> reads;
     for (size_t bytes = 0; !waiting.empty() && bytes < question_bytes_wanted && reads.size() < question_reads_max;
          waiting.pop_front()) {
-      if (!waiting.front().outcome) continue;  // its client has left
-      bytes += (*question.mutable_reads()->add_calls() = *waiting.front().calls).ByteSizeLong();
+      if (!waiting.front().outcome) continue;                      // its client has left
+      asked_calls.UnsafeArenaAddAllocated(waiting.front().calls);  // lent, not copied
+      bytes += waiting.front().calls->ByteSizeLong();
       reads.push_back(std::move(waiting.front()));
     }
     if (reads.empty()) break;
-    if (const Status asked = co_await ask(group, reads, question); !asked)
+    Bytes encoded = question.SerializeAsString();
+    asked_calls.UnsafeArenaExtractSubrange(0, asked_calls.size(), nullptr);
+    if (const Status asked = co_await ask(group, reads, std::move(encoded)); !asked)
       for (Read& read : reads) read.outcome.send(fail(asked.error()));
   }
   reads_[group].is_asking = false;
 }
 
-Task<Status> KeyGroups::ask(uint32_t group, std::vector<Read>& reads, const proto::Question& question) {
-  CO_TRY(const std::optional<Bytes> bytes, co_await set_.query(group, question.SerializeAsString(), deadline()));
+Task<Status> KeyGroups::ask(uint32_t group, std::vector<Read>& reads, Bytes question) {
+  CO_TRY(const std::optional<Bytes> bytes, co_await set_.query(group, std::move(question), deadline()));
   proto::Outcomes answer;
   if (!bytes || !answer.ParseFromString(*bytes) || answer.outcomes().empty())
     co_return fail(ErrorCode::corrupt, "an answer is malformed");
   for (; std::cmp_greater(reads.size(), answer.outcomes_size()); reads.pop_back())
     reads_[group].waiting.push_front(std::move(reads.back()));
-  for (size_t i = 0; i < reads.size(); ++i)
-    reads[i].outcome.send(std::move(*answer.mutable_outcomes(static_cast<int>(i))));
+  std::vector<proto::Outcome*> outcomes(reads.size());
+  answer.mutable_outcomes()->ExtractSubrange(0, static_cast<int>(outcomes.size()), outcomes.data());
+  for (size_t i = 0; i < reads.size(); ++i) reads[i].outcome.send(OutcomePtr(outcomes[i]));
   co_return Status();
 }
 
@@ -113,12 +118,13 @@ NodeId KeyGroups::primary(uint32_t group) const {
   return found->has_replica(found->leader) ? found->leader : found->replicas.front();
 }
 
-Task<std::optional<proto::Outcome>> KeyGroups::read_replica(uint32_t group, const proto::Calls& calls) {
-  std::optional<proto::Outcome> outcome;
+Task<OutcomePtr> KeyGroups::read_replica(uint32_t group, const proto::Calls& calls) {
+  OutcomePtr outcome;
   const auto read = [&] {
-    if (const Machine* own = replica(group)) outcome = own->read(calls, Stage::Mode::trial);
+    if (const Machine* own = replica(group))
+      outcome = std::make_unique<proto::Outcome>(own->read(calls, Stage::Mode::trial));
   };
-  if (!co_await context_.member.local_groups.read(set_.id(group), std::ref(read))) co_return std::nullopt;
+  if (!co_await context_.member.local_groups.read(set_.id(group), std::ref(read))) co_return nullptr;
   co_return outcome;
 }
 

@@ -7,6 +7,9 @@
 
 namespace asterism::keys {
 
+/// An outcome passes many coroutines, and each move of a protocol buffer swaps all its fields.
+using OutcomePtr = std::unique_ptr<proto::Outcome>;
+
 /// Errors of the calls that wait: those of GroupSet; unavailable, during a restore. Used by one core.
 class KeyGroups {
  public:
@@ -21,9 +24,9 @@ class KeyGroups {
   /// Through the log. It is queued by this call, before the task is awaited. After `timeout` it may have taken effect.
   Task<Result<Bytes>> propose(uint32_t group, const proto::Entry& entry);
   /// The calls are left as they were.
-  Task<Result<proto::Outcome>> write(uint32_t group, proto::Calls& calls);
+  Task<Result<OutcomePtr>> write(uint32_t group, proto::Calls& calls);
   /// A linearizable read. Reads that come while a question is in flight share the next one.
-  Task<Result<proto::Outcome>> read(uint32_t group, proto::Calls& calls);
+  Task<Result<OutcomePtr>> read(uint32_t group, proto::Calls& calls);
   /// Whether the command that has blocked would now go on; false at the deadline.
   Task<Result<bool>> wait_until_ready(uint32_t group, proto::Calls calls, std::vector<Bytes> subjects, Instant until);
   /// Creates the group unless it exists.
@@ -35,8 +38,8 @@ class KeyGroups {
   NodeId primary(uint32_t group) const;
   /// Null if this node has none, or while it is being restored. Not to be used after a co_await.
   const Machine* replica(uint32_t group) const;
-  /// A stale read of it. None where there is none.
-  Task<std::optional<proto::Outcome>> read_replica(uint32_t group, const proto::Calls& calls);
+  /// A stale read of it. Null where there is none.
+  Task<OutcomePtr> read_replica(uint32_t group, const proto::Calls& calls);
   bool lacks_disk() const { return room_.is_lacking(); }
 
   GroupSet& set() { return set_; }
@@ -48,7 +51,7 @@ class KeyGroups {
  private:
   struct Read {
     proto::Calls* calls;
-    OneShot<proto::Outcome>::Sender outcome;  // while it waits, `calls` is alive
+    OneShot<OutcomePtr>::Sender outcome;  // while it waits, `calls` is alive
   };
   struct Reads {
     std::deque<Read> waiting;
@@ -56,7 +59,7 @@ class KeyGroups {
   };
 
   Task<void> ask_all(uint32_t group);
-  Task<Status> ask(uint32_t group, std::vector<Read>& reads, const proto::Question& question);
+  Task<Status> ask(uint32_t group, std::vector<Read>& reads, Bytes question);
 
   const ServiceContext& context_;
   DiskRoom room_{context_.member};

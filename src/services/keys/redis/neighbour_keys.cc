@@ -35,9 +35,9 @@ Task<Result<KeyAccess::Reply>> NeighbourKeys::call(std::string user, uint32_t da
   proto::Calls calls = server_.begin_calls(role);
   calls.set_database(database);
   calls.add_requests(resp::pack(arguments));
-  CO_TRY(const proto::Outcome outcome,
+  CO_TRY(const OutcomePtr outcome,
          co_await server_.run(standalone_group, calls, command->has(flag::writes | flag::logged)));
-  BytesView bytes = outcome.has_block() ? outcome.block().timeout_reply() : outcome.replies();
+  BytesView bytes = outcome->has_block() ? outcome->block().timeout_reply() : outcome->replies();
   if (bytes.size() > neighbour_reply_bytes_max)
     co_return fail(ErrorCode::too_large, "the command has run, but its reply has more than {} bytes",
                    neighbour_reply_bytes_max);

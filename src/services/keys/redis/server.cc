@@ -29,17 +29,17 @@ proto::Calls Server::begin_calls(const std::optional<Principal>& user) const {
   return calls;
 }
 
-Task<Result<proto::Outcome>> Server::run(uint32_t group, proto::Calls& calls, bool writes) {
+Task<Result<OutcomePtr>> Server::run(uint32_t group, proto::Calls& calls, bool writes) {
   if (!writes) {
     if (const Machine* own = context.defects.has(defect::read_own_keys) ? groups.replica(group) : nullptr)
-      co_return own->read(calls, Stage::Mode::trial);
-    CO_TRY(proto::Outcome outcome, co_await groups.read(group, calls));
-    if (!outcome.needs_log() || outcome.answered() > 0) co_return outcome;
+      co_return std::make_unique<proto::Outcome>(own->read(calls, Stage::Mode::trial));
+    CO_TRY(OutcomePtr outcome, co_await groups.read(group, calls));
+    if (!outcome->needs_log() || outcome->answered() > 0) co_return outcome;
   }
-  CO_TRY(proto::Outcome outcome, co_await groups.write(group, calls));
-  if (!outcome.forwards().empty()) {
+  CO_TRY(OutcomePtr outcome, co_await groups.write(group, calls));
+  if (!outcome->forwards().empty()) {
     proto::Entry published;
-    published.mutable_calls()->mutable_requests()->Swap(outcome.mutable_forwards());
+    published.mutable_calls()->mutable_requests()->Swap(outcome->mutable_forwards());
     // One transaction, so that all of them run. Messages are delivered at most once, so an error is dropped.
     published.mutable_calls()->set_is_transaction(true);
     (void)co_await groups.propose(standalone_group, published);

@@ -53,10 +53,10 @@ Task<Status> watch(Request& request) {
     if (bytes > Client::names_bytes_max)
       co_return refuse("ERR the names of watched keys have at most {} bytes", Client::names_bytes_max);
   }
-  CO_TRY(proto::Outcome outcome, co_await client.run(group, calls, false));
-  request.reply.buffer() += outcome.replies();
-  if (outcome.failed() > 0) co_return Status();
-  std::ranges::move(*outcome.mutable_watched(), std::back_inserter(client.watched));
+  CO_TRY(OutcomePtr outcome, co_await client.run(group, calls, false));
+  request.reply.buffer() += outcome->replies();
+  if (outcome->failed() > 0) co_return Status();
+  std::ranges::move(*outcome->mutable_watched(), std::back_inserter(client.watched));
   client.watched_bytes = bytes;
   client.transaction_slot = slot;
   client.link.set_other_bytes(bytes);
@@ -97,8 +97,8 @@ Task<Status> exec(Request& request) {
     if (bytes > request_bytes_max)
       co_return refuse("ERR the replies of a transaction have at most {} bytes", reply_bytes_max);
   }
-  CO_TRY(const proto::Outcome outcome, co_await client.run(group, calls, transaction.writes));
-  request.reply.buffer() += outcome.replies();
+  CO_TRY(const OutcomePtr outcome, co_await client.run(group, calls, transaction.writes));
+  request.reply.buffer() += outcome->replies();
   co_return Status();
 }
 
