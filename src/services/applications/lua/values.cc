@@ -76,13 +76,16 @@ class TermTaker {
     if (depth >= message_limits.depth || lua_checkstack(state_, slots_of_a_level) == 0)
       return fail(ErrorCode::too_large, "tables are nested deeper than {}, or contain themselves",
                   message_limits.depth);
-    if (!may_go_on_()) return fail(ErrorCode::too_large, "a value takes too long to copy");
+    if (++tables_ % tables_between_checks == 0 && !may_go_on_())
+      return fail(ErrorCode::too_large, "a value takes too long to copy");
     const bool tuple = has_metatable(state_, index, registry_keys.tuple);
     const bool sequence = !is_marked_as_map(state_, index) && is_sequence(index);
     if (tuple && !sequence) return fail(ErrorCode::invalid_argument, "a tuple has a gap, or a key that is no position");
     if (sequence) {
+      const size_t size = lua_rawlen(state_, index);
       std::vector<Term> items;
-      for (const size_t size = lua_rawlen(state_, index); items.size() < size; lua_pop(state_, 1)) {
+      items.reserve(size);
+      for (; items.size() < size; lua_pop(state_, 1)) {
         lua_rawgeti(state_, index, std::ssize(items) + 1);
         TRY(items.emplace_back(), take(-1, depth + 1));
       }
@@ -103,7 +106,7 @@ class TermTaker {
 
   lua_State* state_;
   const std::function<bool()>& may_go_on_;
-  size_t weight_ = 0;
+  size_t weight_ = 0, tables_ = 0;
   std::map<const void*, Term> shared_strings_;  // by their address in Lua
 };
 

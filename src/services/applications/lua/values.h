@@ -17,7 +17,8 @@ inline constexpr size_t string_bytes_max = 2 << 20;
 
 /// Pushes the metatables of tuples, of maps and of the userdata that hold all other terms. Raises.
 void push_metatables(lua_State* state);
-/// The values from `first` to the top of the stack, as a tuple. `may_go_on` is asked for each table. Errors:
+inline constexpr int tables_between_checks = 16;
+/// The values from `first` to the top of the stack, as a tuple. `may_go_on` is asked after so many tables. Errors:
 /// invalid_argument, too_large.
 Result<Term> take_terms(lua_State* state, int first, const std::function<bool()>& may_go_on);
 /// Equal atoms, pids and references are the same userdata. So is a map with a key that Lua would change, such as 1.0.
