@@ -11,7 +11,7 @@ namespace {
 constexpr size_t prefix_bytes = 8;  // of a key in the store: group and generation
 
 // Units of work.
-constexpr uint64_t get_work = 10, seek_work = 30, visit_work = 2, change_work = 5, bytes_per_work = 128;
+constexpr uint64_t get_work = 10, seek_work = 30, visit_work = 2, change_work = 5;
 /// A scan gives way after so many tombstones, and remembers their range.
 constexpr uint64_t tombstones_at_once = 256;
 /// Changes that take more slices are committed in parts.
@@ -52,7 +52,7 @@ Result<std::optional<Bytes>> StoredMap::get(BytesView wanted) const {
   spend_work(get_work);
   if (const auto changed = changes_.find(wanted); changed != changes_.end()) return changed->second;
   Result<std::optional<Bytes>> value = store_.map().get(key(generation_, entry_kind, wanted));
-  if (value && *value) spend_work((*value)->size() / bytes_per_work);
+  if (value && *value) spend_work(work_of_copy((*value)->size()));
   return value;
 }
 
@@ -129,7 +129,7 @@ Status StoredMap::write(Bytes key, std::optional<Bytes> value) {
 void StoredMap::count_change(BytesView changed, const std::optional<Bytes>& value) {
   const size_t bytes = changed.size() + (value ? value->size() : 0);
   changed_bytes_ += bytes;
-  spend_work(change_work + bytes / bytes_per_work);
+  spend_work(change_work + work_of_copy(bytes));
 }
 
 bool StoredMap::must_wait(size_t entry_bytes) const {
@@ -195,7 +195,7 @@ void StoredMap::write_position(KeyValueStore::Batch& batch) {
 bool StoredMap::write_parts() {
   if (thread_work.suspendable == nullptr) return false;
   const uint64_t slice_work = thread_work.suspendable->slice_work();
-  const uint64_t all_work = changes_.size() * change_work + changed_bytes_ / bytes_per_work;
+  const uint64_t all_work = changes_.size() * change_work + work_of_copy(changed_bytes_);
   if (all_work <= slices_committed_at_once * slice_work || !store_.begin_parts()) return false;
   is_partly_written_ = true;
   while (!changes_.empty()) {
@@ -204,7 +204,7 @@ bool StoredMap::write_parts() {
     for (; !changes_.empty() && work <= slice_work / 2; changes_.erase(changes_.begin())) {
       const auto& [changed, value] = *changes_.begin();
       add_change(batch, changed, value);
-      work += change_work + (changed.size() + (value ? value->size() : 0)) / bytes_per_work;
+      work += change_work + work_of_copy(changed.size() + (value ? value->size() : 0));
     }
     // The memtable copies a large value once more.
     if (work > slice_work) spend_work(work);
