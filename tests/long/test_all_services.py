@@ -36,10 +36,18 @@ NUMBERS = itertools.count()
 REFUSED = "refused"
 
 
-def run(cluster, *arguments):
-    done = command(*arguments, "--data", cluster.data, timeout=600)
-    assert done.returncode == 0, done.stdout + done.stderr
+class CommandFailed(Exception):
+    """A command has ended with an error. Wrong data fail an assertion instead."""
+
+
+def check(done):
+    if done.returncode != 0:
+        raise CommandFailed(done.stdout + done.stderr)
     return done.stdout
+
+
+def run(cluster, *arguments):
+    return check(command(*arguments, "--data", cluster.data, timeout=600))
 
 
 def write_lines(path, count, size):
@@ -92,8 +100,7 @@ def jobs(cluster, folder):
 
     def sort():
         output = f"/sorted{next(NUMBERS)}"
-        done = Jobs(cluster, folder).command("run", "sort", "-input", "/lines", "-output", output, timeout=900)
-        assert done.returncode == 0, done.stderr
+        check(Jobs(cluster, folder).command("run", "sort", "-input", "/lines", "-output", output, timeout=900))
         run(cluster, "fs", "rm", "-r", "--skip-trash", output)
     return [sort]
 
@@ -121,6 +128,7 @@ def applications(cluster, folder):
         # On an overloaded machine the link to the application's node may time out.
         if answer.status_code >= 500 and "noconnection" in answer.text:
             return REFUSED
+        answer.raise_for_status()
         assert answer.content == body
     return [functools.partial(call, address) for address in cluster.addresses() * 4]
 
@@ -207,7 +215,8 @@ def repeat(client, end):
 OLDER = [tables, log, files, jobs, swarms, applications, ledgers]
 LOADS = [*OLDER, keys, queues, content, streams, large]
 OVERLOADED = pytest.mark.xfail(reason="with all services on two cores requests time out, and applications lose leases",
-                               raises=(AssertionError, subprocess.CalledProcessError, pika.exceptions.AMQPConnectionError))
+                               raises=(CommandFailed, subprocess.CalledProcessError, requests.HTTPError,
+                                       pika.exceptions.AMQPConnectionError))
 
 
 @pytest.mark.parametrize("loads", [*(pytest.param([load], id=load.__name__) for load in LOADS),
@@ -223,8 +232,10 @@ def test_nodes_stay_within_the_budget(tmp_path, loads):
         peaks = [round(peak_resident_mb(node["pid"])) for node in cluster.nodes]
         print(f"\npeaks: {peaks} MiB")
         margin_mib = 64 if large in loads or len(loads) > len(OLDER) else 0
-        if max(peaks) > MEMORY_MIB + margin_mib + (3 * large_requests.LARGEST_MIB if large in loads else 0):
-            pytest.fail(f"peaks of {peaks} MiB")  # no assertion, which OVERLOADED would excuse
+        assert max(peaks) <= MEMORY_MIB + margin_mib + (3 * large_requests.LARGEST_MIB if large in loads else 0)
+        for _, each in running:
+            if isinstance(each.exception(), AssertionError):
+                raise each.exception()  # wrong data go before the errors that OVERLOADED excuses
         for load in loads:
             outcomes = [outcome for name, each in running if name == load.__name__ for outcome in each.result()]
             print(f"{load.__name__}: {len(outcomes)} rounds, {outcomes.count(REFUSED)} refused")
