@@ -2,6 +2,8 @@
 the node's event loop, in milliseconds, that has passed during one. A thread of the test would wait for the interpreter's
 lock, and overstate that."""
 
+import contextlib
+import os
 import select
 import socket
 import sys
@@ -14,6 +16,9 @@ def loop_ns(pid):
 
 def main(pid, host, port):
     longest_ns = 0
+    # The time for which this process waits for a processor counts too, so it goes first where it may.
+    with contextlib.suppress(PermissionError):
+        os.sched_setscheduler(0, os.SCHED_FIFO, os.sched_param(1))
     with socket.create_connection((host, int(port)), timeout=120) as node, node.makefile("rb") as replies:
         print("connected", flush=True)
         while not select.select([sys.stdin], [], [], 0.005)[0]:
