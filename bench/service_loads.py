@@ -92,6 +92,43 @@ def import_and_export(target: Target) -> int:
     return count
 
 
+def large_statements(target: Target) -> int:
+    """Long literals, collections and JSON, and the schema of a wide table."""
+    table, script, count = create_table(target), target.scratch(), target.scaled(20_000)
+    numbers = ",".join(map(str, range(count)))
+    columns = ", ".join(f"c{i} int" for i in range(count // 5))
+    script.write_text(f"""ALTER TABLE {table} ADD (items list<int>, members set<int>, whole frozen<list<int>>, bytes blob);
+        INSERT INTO {table} (id, items, members, bytes) VALUES (0, [{numbers}], {{{numbers}}}, 0x{'ab' * count});
+        UPDATE {table} SET members = members + {{{numbers}}} WHERE id = 0;
+        INSERT INTO {table} JSON '{{"id": 1, "whole": [{numbers}]}}';
+        SELECT JSON * FROM {table};
+        SELECT {','.join(['id'] * (count // 5))} FROM {table};
+        CREATE TABLE {table}_wide (id int PRIMARY KEY, {columns});
+        SELECT count(*) FROM system_schema.columns;
+        DROP TABLE {table}_wide;""")
+    target.command("cql", "-f", script)
+    return count
+
+
+def large_commands(target: Target) -> int:
+    """Of Redis, on many members and keys. The keys expire together."""
+    host, port = target.host_and_port("redis")
+    count = target.scaled(20_000)
+    script = """
+        local all = {}
+        for i = 1, tonumber(ARGV[1]) do
+          redis.call('zadd', KEYS[1], i, i)
+          redis.call('set', 'brief:' .. i, cjson.encode(cjson.decode('{"n": [1, "one"]}')), 'px', 500)
+        end
+        for _, command in ipairs{{'zunion', 1, KEYS[1]}, {'sort', KEYS[1]}, {'keys', 'brief:*'},
+                                 {'zremrangebyscore', KEYS[1], 0, '+inf'}} do
+          all[#all + 1] = redis.call(unpack(command))
+        end
+        return #all"""
+    assert output("redis-cli", "-h", host, "-p", port, "EVAL", script, 1, next(NAMES), count).strip() == "4"
+    return count
+
+
 def redis_commands(count: int, *arguments: object) -> Load:
     def load(target: Target) -> int:
         host, port = target.host_and_port("redis")
@@ -300,6 +337,17 @@ def sql_statements(target: Target) -> int:
     return 2 * count
 
 
+def spilled_queries(target: Target) -> int:
+    """A sort, a join and groups whose rows exceed a query's memory."""
+    count = target.scaled(30_000)
+    wide = f"(SELECT i, repeat(md5(i::text), 32) AS text FROM generate_series(1, {count}) AS i)"
+    with connect_sql(target) as sql:
+        for query in (f"SELECT i FROM {wide} AS a ORDER BY text", f"SELECT a.i FROM {wide} AS a JOIN {wide} AS b USING (text)",
+                      f"SELECT min(i) FROM {wide} AS a GROUP BY text"):
+            assert len(sql.execute(query).fetchall()) == count
+    return 4 * count
+
+
 def small_content(target: Target) -> int:
     folder, count = target.scratch(), target.scaled(2000)
     folder.mkdir()
@@ -364,6 +412,7 @@ LOADS: dict[str, Load] = {
     **{name: statements(name) for name in ("read", "write", "mixed", "slice", "scan", "lwt", "counter", "indexed")},
     "relaxed": statements("write", "--relaxed"),
     "unprepared": unprepared_statements,
+    "large-statements": large_statements,
     "import": import_and_export,
     "set": redis_commands(50_000, "-t", "set"),
     "get": redis_commands(50_000, "-t", "get"),
@@ -372,6 +421,7 @@ LOADS: dict[str, Load] = {
     "script": redis_commands(30_000, "EVAL", SCRIPT, 1, "n:__rand_int__"),
     "collections": redis_commands(5_000, "-t", "incr,lpush,rpush,lpop,rpop,sadd,hset,spop,zadd,zpopmin,lrange_100,mset"),
     "xadd": redis_commands(20_000, "XADD", "events", "MAXLEN", "~", 1000, "*", "number", "__rand_int__"),
+    "large-commands": large_commands,
     "znodes": znodes,
     "batches": records("batches", 16 << 10),
     "keyed": records("keyed", 50),
@@ -389,6 +439,7 @@ LOADS: dict[str, Load] = {
     "view-join": views("q4"),
     "views": views(*QUERIES),
     "sql": sql_statements,
+    "spills": spilled_queries,
     "content-small": small_content,
     "content-large": large_content,
     "objects": object_calls,
