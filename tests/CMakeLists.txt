@@ -19,7 +19,7 @@ function(quick_test services name)
   python_test(${name} ${ARGN})
   set_property(TEST ${name} APPEND PROPERTY LABELS quick)
   list(JOIN lacking_services , lacking)
-  set_property(TEST ${name} APPEND PROPERTY ENVIRONMENT ASTERISM_LACKING=${lacking})
+  set_property(TEST ${name} APPEND PROPERTY ENVIRONMENT ASTERISM_LACKING=${lacking} ASTERISM_FORBIDS_HOLDS=1)
 endfunction()
 
 # With the unit tests: for each service simulated runs, a real client and a kill. They need only

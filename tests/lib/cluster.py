@@ -47,6 +47,8 @@ MINERS_PORT = 18303
 SMALL_DISK_MB = 320
 # Of processor time, in one turn of a node's event loop.
 HOLD_MS_MAX = 250
+# A longer hold fails the quick suites, and is a warning in the others.
+FORBIDS_HOLDS = "ASTERISM_FORBIDS_HOLDS" in os.environ
 
 
 def wait_until(condition, seconds, what, every=0.02):
@@ -183,6 +185,7 @@ class Cluster:
         if kind is not None:
             print(self.log_tails())
         elif held := [hold for hold in self.holds() if hold[0] > HOLD_MS_MAX]:
+            assert not FORBIDS_HOLDS, f"an event loop was held: {held}"
             warnings.warn(f"an event loop was held: {held}")
 
     def holds(self):
