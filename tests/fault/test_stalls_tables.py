@@ -122,6 +122,17 @@ def test_removal_from_a_long_list(tables):
     assert tables.run("SELECT l FROM s.t WHERE k = 1").endswith(struct.pack(">iii", 1, 4, 9_999))
 
 
+def test_many_range_deletions(tables):
+    count = 10_000
+    tables.run("INSERT INTO s.t (k, c, v) VALUES (0, 2, 7)")
+    with tables.connect() as connection:
+        for first in range(0, 3 * count, 3):
+            deletion = f"DELETE FROM s.t WHERE k = 0 AND c >= {first} AND c < {first + 2}"
+            assert connection.query(deletion, level=CL.QUORUM)[1] == RESULT
+    read = tables.crowd("SELECT behind 10,000 range deletions", lambda: tables.query("SELECT v FROM s.t WHERE k = 0"))
+    assert read.endswith(struct.pack(">i", 7))
+
+
 def test_the_largest_json(tables):
     count = 2_000_000
     insert = "INSERT INTO s.t JSON '%s'" % json.dumps({"k": 0, "c": 0, "f": [1_000_000] * (count - 1) + [7]}, separators=",:")

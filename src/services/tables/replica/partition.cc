@@ -173,11 +173,18 @@ Result<PartitionHead> decode_head(BytesView bytes) {
   return head;
 }
 
-PartitionHead merge_heads(const PartitionHead& a, const PartitionHead& b) {
-  PartitionHead merged = a;
-  merged.deletion = std::max(a.deletion, b.deletion);
-  merged.add(b.ranges);
-  return merged;
+/// In one sweep, since a head has a version for each deletion that was written.
+static Status merge_heads(const std::vector<BytesView>& versions, Bytes& out) {
+  PartitionHead merged;
+  std::vector<RangeDeletion> ranges;
+  for (BytesView version : versions) {
+    TRY(PartitionHead head, decode_head(version));
+    merged.deletion = std::max(merged.deletion, head.deletion);
+    std::ranges::move(head.ranges, std::back_inserter(ranges));
+  }
+  merged.add(std::move(ranges));
+  encode_head(merged, out);
+  return {};
 }
 
 bool version_supersedes(BytesView key, BytesView older, BytesView newer) {
@@ -187,15 +194,7 @@ bool version_supersedes(BytesView key, BytesView older, BytesView newer) {
 
 Status merge_versions(BytesView key, const std::vector<BytesView>& versions, Bytes& out) {
   TRY(const KeyParts parts, split_key(key));
-  if (parts.place == Place::head) {
-    PartitionHead merged;
-    for (BytesView version : versions) {
-      TRY(const PartitionHead head, decode_head(version));
-      merged = merge_heads(merged, head);
-    }
-    encode_head(merged, out);
-    return {};
-  }
+  if (parts.place == Place::head) return merge_heads(versions, out);
   if (std::ranges::any_of(versions, [](BytesView version) { return version.size() >= large_row_bytes; }))
     return merge_encoded_rows(versions, out);
   Row merged, next;

@@ -64,7 +64,6 @@ struct PartitionHead {
 
 void encode_head(const PartitionHead& head, Bytes& out);
 Result<PartitionHead> decode_head(BytesView bytes);
-PartitionHead merge_heads(const PartitionHead& a, const PartitionHead& b);
 
 /// The key-value store's merge function: `versions` are values of the one key, oldest first. Values that cannot be read
 /// make it fail. The result does not depend on their order or grouping.

@@ -258,6 +258,23 @@ TEST(PartitionHead, RangeDeletionsAreCanonicalInAnyOrder) {
   }
 }
 
+// One merge for each version would take minutes.
+TEST(PartitionHead, ManyVersionsMergeAtOnce) {
+  PartitionHead expected{.deletion = {5, 0}, .ranges = {}};
+  std::vector<Bytes> versions(1);
+  encode_head(expected, versions[0]);
+  for (int64_t i = 0; i < 50'000; ++i) {
+    const RangeDeletion range{fmt::format("{:05}a", i), fmt::format("{:05}b", i), {10 + i % 7, 0}};
+    encode_head({.deletion = {}, .ranges = {range}}, versions.emplace_back());
+    expected.ranges.push_back(range);
+  }
+  Bytes merged;
+  const Bytes key = partition_prefix(20, 1, "k") + static_cast<char>(Place::head);
+  ASSERT_TRUE(merge_versions(key, {versions.rbegin(), versions.rend()}, merged));
+  EXPECT_EQ(decode_head(merged)->deletion, expected.deletion);
+  EXPECT_TRUE(decode_head(merged)->ranges == expected.ranges);
+}
+
 TEST(Keys, SplitGivesBackWhatWasJoinedAndTokensSort) {
   Bytes key = partition_prefix(7, -5, Bytes("k\0\xff", 3));
   key += static_cast<char>(Place::row);
