@@ -1,10 +1,15 @@
 #include "services/keys/resp/glob.h"
 
 #include <algorithm>
+#include <utility>
+
+#include "engine/base/work.h"
 
 namespace asterism::keys::resp {
 
 namespace {
+
+constexpr size_t steps_per_work = 32, steps_counted_at_once = 4096;
 
 /// `pattern` begins behind a [, and then behind its ] or at the end.
 bool take_class(BytesView& pattern, char letter) {
@@ -47,6 +52,7 @@ bool matches(BytesView pattern, BytesView text) {
   // After a mismatch the last star takes one more letter. Earlier stars never need to.
   bool has_star = false;
   BytesView pattern_after_star, text_after_star;
+  size_t steps = 0;  // that are not counted yet
   while (!text.empty()) {
     if (pattern.starts_with('*')) {
       has_star = true;
@@ -56,6 +62,8 @@ bool matches(BytesView pattern, BytesView text) {
     } else if (!pattern.empty() && take_element(pattern, text[0])) {
       text.remove_prefix(1);
     } else if (has_star) {
+      steps += pattern_after_star.size() - pattern.size();
+      if (steps >= steps_counted_at_once && !spend_work(std::exchange(steps, 0) / steps_per_work)) return false;
       text_after_star.remove_prefix(1);
       pattern = pattern_after_star;
       text = text_after_star;

@@ -5,7 +5,7 @@
 
 namespace asterism::keys::resp {
 
-/// With *, ?, [a-z], [^a] and backslashes. It takes time up to the product of both lengths.
+/// With *, ?, [a-z], [^a] and backslashes. It takes time up to the product of both lengths, and gives way on a fiber.
 bool matches(BytesView pattern, BytesView text);
 
 }  // namespace asterism::keys::resp

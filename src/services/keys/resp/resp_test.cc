@@ -2,6 +2,7 @@
 
 #include <cmath>
 
+#include "engine/base/work.h"
 #include "services/keys/resp/glob.h"
 #include "services/keys/resp/number.h"
 #include "services/keys/resp/reply.h"
@@ -82,6 +83,12 @@ TEST(Resp, PatternsMatchAsGlobs) {
   for (const BytesView pattern : {"", "h?", "*l", "h[^e]llo", "hello?", "h\\*", "h["})
     EXPECT_FALSE(matches(pattern, "hello")) << pattern;
   EXPECT_FALSE(matches("a*a*a*a*a*a*a*a*a*a*a*a*a*a*a*a*b", Bytes(10'000, 'a')));
+}
+
+TEST(Resp, APatternCountsTheWorkOfItsRetries) {
+  const uint64_t before = thread_work.counted;
+  EXPECT_TRUE(matches("*" + Bytes(1000, 'a') + "b", Bytes(10'000, 'a') + "b"));
+  EXPECT_GT(thread_work.counted - before, 100'000u);
 }
 
 }  // namespace
