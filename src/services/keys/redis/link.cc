@@ -13,7 +13,7 @@ constexpr size_t small_bytes = 64 << 10;
 constexpr size_t request_overhead_bytes = sizeof(Bytes);
 /// Clients write a whole pipeline before they read, so the backlog has room for its replies.
 constexpr size_t backlog_bytes_max = 64 << 20;
-constexpr size_t subscriber_backlog_bytes_max = 32 << 20, all_subscribers_bytes_max = 128 << 20;
+constexpr size_t subscriber_backlog_bytes_max = 32 << 20;
 constexpr Duration backlog_time_max = 60s, turn_poll = 5ms, turn_silence_max = 30s, finish_limit = 3s;
 /// For the requests of a client that takes no more replies. Later ones could undo what it writes after a reconnect.
 constexpr Duration unanswered_run_limit = 3s;
@@ -137,7 +137,7 @@ Task<void> Link::follow_backlog() {
 }
 
 void Link::flush_or_drop() {
-  const bool is_crowded = server_.memory.used() > all_subscribers_bytes_max;
+  const bool is_crowded = server_.memory.used() > Subscribers::backlogs_bytes_max;
   if (pipeline_.backlog() > (is_crowded ? read_ahead_bytes : subscriber_backlog_bytes_max)) return close();
   flush();
 }

@@ -34,13 +34,13 @@ struct Server {
   const ServiceContext context;
   KeyGroups groups{context};
   Replicas replicas{context, groups};
-  Subscribers subscribers{context, groups};
   Lines lines;
   RequestLimits limits{context.access};
 
   /// Requests and replies on their way. While it is used up, one connection at a time may gather a large request,
   /// and one a large backlog of replies.
   MemoryShare memory{context.memory_bytes};
+  Subscribers subscribers{context, groups, memory};
   Semaphore large_request_turn{1}, backlog_turn{1};
   std::vector<Bytes> spare_buffers;
 

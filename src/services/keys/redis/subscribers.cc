@@ -7,6 +7,12 @@ namespace asterism::keys {
 namespace {
 
 constexpr Duration renew_every = Machine::holder_lease / 3, fetch_limit = 60s;
+/// Messages wait no longer for backlogs that do not shrink.
+constexpr Duration backlog_patience = 1s, backlog_poll = 5ms;
+/// Units of work. Sending takes a system call.
+constexpr uint64_t delivery_work = 20, pattern_work = 3;
+/// A pattern and a channel whose lengths multiply to more are matched on a fiber.
+constexpr size_t matched_at_once_max = 64 << 10;
 
 Task<Result<uint64_t>> receive_number(std::unique_ptr<OneShot<uint64_t>> number) {
   co_return co_await number->receive();
@@ -116,21 +122,56 @@ Task<void> Subscribers::fetch(uint64_t holder, uint64_t after) {
     // A subscription may have been committed before these messages, while its outcome is still on its way.
     for (const uint64_t adds = adds_; !adding_.empty() && *adding_.begin() <= adds;) co_await added_.wait();
     if (holder != holder_) co_return;
-    for (const proto::Message& message : answer.messages()) deliver(message);
+    Slicer slicer;
+    for (const proto::Message& message : answer.messages()) co_await deliver(holder, message, slicer);
     after = answer.through();
   }
 }
 
-void Subscribers::deliver(const proto::Message& message) {
-  const auto deliver_to = [&](const Listeners& listeners, std::optional<BytesView> pattern) {
-    for (const auto& [id, listener] : listeners)
-      if (listener.after < message.number()) listener.subscriber->deliver(message, pattern);
-  };
-  const ByName& exact = of(message.is_sharded() ? ChannelKind::sharded : ChannelKind::plain);
-  if (const auto found = exact.find(message.channel()); found != exact.end()) deliver_to(found->second, std::nullopt);
-  if (message.is_sharded()) return;
-  for (const auto& [pattern, listeners] : of(ChannelKind::pattern))
-    if (resp::matches(pattern, message.channel())) deliver_to(listeners, pattern);
+// Subscribers come and go while a delivery gives way, so it finds its place again after each step.
+
+Task<void> Subscribers::deliver(uint64_t holder, const proto::Message& message, Slicer& slicer) {
+  const Bytes& channel = message.channel();
+  co_await deliver_to(holder, message, message.is_sharded() ? ChannelKind::sharded : ChannelKind::plain, channel,
+                      slicer);
+  if (message.is_sharded()) co_return;
+  const ByName& patterns = of(ChannelKind::pattern);
+  Bytes pattern;
+  for (auto next = patterns.begin(); next != patterns.end(); next = patterns.upper_bound(pattern)) {
+    pattern = next->first;
+    const size_t steps = pattern.size() * channel.size();
+    bool fits = false;
+    co_await in_slices_if(steps > matched_at_once_max, [&] { fits = resp::matches(pattern, channel); });
+    if (fits) co_await deliver_to(holder, message, ChannelKind::pattern, pattern, slicer);
+    co_await slicer.after(pattern_work + work_of_copy(steps));
+  }
+}
+
+Task<void> Subscribers::deliver_to(uint64_t holder, const proto::Message& message, ChannelKind kind, BytesView name,
+                                   Slicer& slicer) {
+  const auto pattern = kind == ChannelKind::pattern ? std::optional(name) : std::nullopt;
+  for (uint64_t from_id = 0; holder == holder_;) {
+    const auto listeners = of(kind).find(name);
+    if (listeners == of(kind).end()) break;
+    const auto next = listeners->second.lower_bound(from_id);
+    if (next == listeners->second.end()) break;
+    from_id = next->first + 1;
+    if (next->second.after < message.number()) next->second.subscriber->deliver(message, pattern);
+    co_await slicer.after(delivery_work + work_of_copy(message.payload().size()));
+    if (memory_.used() <= backlogs_bytes_max)
+      are_backlogs_stuck_ = false;
+    else if (!are_backlogs_stuck_)
+      co_await wait_for_readers();
+  }
+}
+
+/// Each subscriber gets a copy of a message, and thousands of copies would exceed any budget.
+Task<void> Subscribers::wait_for_readers() {
+  const Instant until = context_.executor.now() + backlog_patience;
+  while (memory_.used() > backlogs_bytes_max && !are_backlogs_stuck_) {
+    co_await sleep_for(backlog_poll);
+    are_backlogs_stuck_ = context_.executor.now() >= until;
+  }
 }
 
 void Subscribers::lose(uint64_t holder) {

@@ -4,6 +4,8 @@
 
 #include <ranges>
 
+#include "engine/runtime/slices.h"
+#include "front/clients/memory_share.h"
 #include "services/keys/commands/channels.h"
 #include "services/keys/redis/groups.h"
 
@@ -20,11 +22,16 @@ class Subscriber {
   ~Subscriber() = default;
 };
 
-/// Used by one core. Both arguments must outlive it.
+/// Used by one core. The arguments must outlive it.
 class Subscribers {
  public:
-  Subscribers(const ServiceContext& context, KeyGroups& groups)
-      : context_(context), groups_(groups), tasks_(context.executor) {}
+  /// While the node's connections hold more, messages wait for subscribers that read, and the others are dropped
+  /// sooner.
+  static constexpr uint64_t backlogs_bytes_max = 128 << 20;
+
+  /// `memory`: what the connections hold.
+  Subscribers(const ServiceContext& context, KeyGroups& groups, const MemoryShare& memory)
+      : context_(context), groups_(groups), memory_(memory), tasks_(context.executor) {}
 
   /// The subscriber gets the messages that are published after the call's commit, and none before the caller has gone
   /// on. `id` is its client's. After an error all subscribers are lost.
@@ -50,11 +57,16 @@ class Subscribers {
   Task<void> commit(uint64_t holder, Task<Result<Bytes>> proposal, OneShot<uint64_t>::Sender last_message);
   Task<void> renew(uint64_t holder);
   Task<void> fetch(uint64_t holder, uint64_t after);
-  void deliver(const proto::Message& message);
+  Task<void> deliver(uint64_t holder, const proto::Message& message, Slicer& slicer);
+  Task<void> deliver_to(uint64_t holder, const proto::Message& message, ChannelKind kind, BytesView name,
+                        Slicer& slicer);
+  Task<void> wait_for_readers();
   void lose(uint64_t holder);
 
   const ServiceContext& context_;
   KeyGroups& groups_;
+  const MemoryShare& memory_;
+  bool are_backlogs_stuck_ = false;  // above their limit, and waiting has not helped
   std::array<ByName, 3> by_kind_;
   uint64_t holder_ = 0;        // none while there are no subscribers
   bool is_committed_ = false;  // the holder
