@@ -3,6 +3,7 @@
 import time
 
 import confluent_kafka
+import psycopg
 import pytest
 import requests
 from cassandra.auth import PlainTextAuthProvider
@@ -62,6 +63,14 @@ def test_http_answers_429(guarded, port, path, body):
     assert {status("admin") for _ in range(COUNT)} == {200}
     wait_until(lambda: status("slow") == 200, 30, "an admitted request")
     assert {status("slow") for _ in range(COUNT)} - {200} == {429}
+
+
+def test_each_statement_of_an_sql_message_counts(guarded):
+    node = guarded.nodes[0]
+    with psycopg.connect(host=node["address"], port=node["sql"], user="talker", password=PASSWORD, autocommit=True) as sql:
+        begun = time.monotonic()
+        sql.execute("SELECT 1;" * COUNT)
+        assert_within_rate(COUNT, begun)
 
 
 @pytest.mark.parametrize("chain, code", [("ethereum", -32005), ("bitcoin", -1)])

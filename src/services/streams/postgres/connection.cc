@@ -190,7 +190,7 @@ class Connection final : session::Client {
   }
 
   /// Delays the statements of a role that is over its limit: refusing a COMMIT would lose its transaction.
-  Task<SqlStatus> admit() {
+  Task<SqlStatus> admit() override {
     const std::optional<Principal>& role = session_.requester().role;
     if (!role) co_return SqlStatus();
     while (!shared_.limits.take(role->role(), now())) co_await sleep_for(throttle_pause);

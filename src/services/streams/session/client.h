@@ -13,6 +13,8 @@ class Client {
   /// Session::run() calls these before a statement's rows, and at its end. The tag of an empty text is empty.
   virtual void describe(const Columns& columns) = 0;
   virtual void complete(const std::string& tag) = 0;
+  /// Session::run() calls it before each statement but the first.
+  virtual Task<SqlStatus> admit() { return finished(SqlStatus()); }
   /// It waits while the client is behind. Rows of a feed must be sent without waiting for more.
   virtual Task<SqlStatus> take_rows(const Portal& portal, Rows rows) = 0;
 

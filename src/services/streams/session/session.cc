@@ -113,6 +113,7 @@ Task<SqlStatus> Session::run(std::string text) {
   std::shared_ptr<const Script> script;
   CO_TRY_STATUS(co_await supervise(parse_into(script, context_, std::move(text))));
   for (size_t place = 0; place < script->statements.size(); ++place) {
+    if (place > 0) CO_TRY_STATUS(co_await client_.admit());
     std::string tag;
     CO_TRY_STATUS(co_await supervise(run_statement(script, place, tag)));
     client_.complete(tag);
