@@ -6,6 +6,7 @@ import concurrent.futures
 import contextlib
 import json
 import re
+import socket
 import time
 import urllib.request
 
@@ -15,7 +16,8 @@ import redis
 import ethereum
 import keys
 import queues
-from cluster import command, wait_until
+import streams
+from cluster import command, peak_resident_mb, wait_until
 from stalls import measured
 
 FILLED_AT_ONCE = 50_000
@@ -104,6 +106,35 @@ def test_the_largest_strings(watched):
     for name in "xyz":
         assert run(client, "SET", name, b"v" * (13 << 20)) in (None, True)
     assert run(client, "BITOP", "XOR", "all", "x", "y", "z") in (None, 13 << 20)
+
+
+def test_a_pattern_with_many_retries(watched):
+    client = keys.connect(watched)
+    client.set("a" * 20_000, 1)
+    assert run(client, "KEYS", "*" + "a" * 10_000 + "b") in (None, [])
+
+
+def test_a_large_message_to_many_subscribers(watched):
+    node, payload = watched.nodes[0], b"m" * 900_000
+    with contextlib.ExitStack() as stack:
+        readers = []
+        for _ in range(500):
+            subscriber = stack.enter_context(socket.create_connection((node["address"], node["redis"]), 60))
+            subscriber.sendall(b"SUBSCRIBE news\r\n")
+            readers.append(stack.enter_context(subscriber.makefile("rb")))
+        subscribed = b"*3\r\n$9\r\nsubscribe\r\n$4\r\nnews\r\n:1\r\n"
+        assert all(reader.read(len(subscribed)) == subscribed for reader in readers)
+        assert keys.connect(watched).publish("news", payload) == len(readers)
+        message = b"*3\r\n$7\r\nmessage\r\n$4\r\nnews\r\n$900000\r\n" + payload + b"\r\n"
+        assert all(reader.read(len(message)) == message for reader in readers)
+    assert peak_resident_mb(node["pid"]) < 256
+
+
+def test_a_scan_of_deleted_rows_in_sql(watched):
+    with streams.connect(watched) as sql:
+        sql.execute("CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t SELECT generate_series FROM generate_series(0, 250000)")
+        sql.execute("DELETE FROM t WHERE id > 0")
+        assert streams.rows(sql, "SELECT count(*) FROM t") == [(1,)]
 
 
 def test_keys_that_expire_together(watched):

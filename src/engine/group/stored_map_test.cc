@@ -1,5 +1,6 @@
 #include "engine/group/stored_map.h"
 
+#include "engine/group/frozen_map.h"
 #include "engine/runtime/slices.h"
 #include "engine/storage/test_rig.h"
 
@@ -34,6 +35,41 @@ TEST(StoredMap, OnlyHeavyWritersWaitForALaggingFlush) {
     write_entry(light, 1 << 20);
     EXPECT_FALSE(heavy.must_wait(100));
     EXPECT_TRUE(light.must_wait(100));
+    co_await sleep_for(10s);
+  }(rig));
+}
+
+TEST(FrozenMap, ScansGiveWayToEachOtherAmongDeletedKeys) {
+  TestRig rig;
+  rig.run([](TestRig& on) -> Task<void> {
+    const auto store = co_await open_small_store(on);
+    StoredMap map(*store, ShardId{1});
+    const auto write_all = [&](char first, auto value_of) {
+      for (int i = 0; i <= 3000; ++i) must(map.write(fmt::format("{}{:04}", first, i), value_of(i)));
+      map.commit(map.applied() + 1);
+    };
+    const auto every_thousandth = [](int i) { return i % 1000 == 0 ? std::optional<Bytes>("v") : std::nullopt; };
+    for (const char first : {'a', 'b'}) write_all(first, every_thousandth);
+    const FrozenMap frozen(*store, ShardId{1}, map);
+    write_all('a', [](int) { return Bytes("later"); });
+
+    on.executor().set_slice_work(1);
+    std::string seen;
+    const auto scan = [&](BytesView from, BytesView to) {
+      must(frozen.scan(from, to, [&](BytesView key, BytesView value) {
+        seen += fmt::format("{}{} ", key.substr(0, 2), value);
+        return true;
+      }));
+      must(frozen.status());
+    };
+    TaskGroup scans(on.executor());
+    scans.spawn(in_slices([&] { scan("a", "b"); }));
+    scans.spawn(in_slices([&] { scan("b", "c"); }));
+    co_await scans.join();
+    for (const char* key : {"a0v", "a1v", "a2v", "a3v", "b0v", "b1v", "b2v", "b3v"})
+      EXPECT_TRUE(seen.contains(key)) << seen;
+    EXPECT_EQ(seen.size(), 8u * 4);
+    EXPECT_LT(seen.find("b0"), seen.find("a1")) << "the first scan has not given way";
     co_await sleep_for(10s);
   }(rig));
 }

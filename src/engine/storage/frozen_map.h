@@ -10,19 +10,21 @@ namespace asterism {
 class FrozenMap : public OrderedMap {
  public:
   /// Of keys that begin with the prefix, without it. `end`: the first key after them; empty: there is none.
-  FrozenMap(const KeyValueStore& store, Bytes prefix, Bytes end)
-      : prefix_(std::move(prefix)), at_(store.iterate({prefix_, std::move(end)})) {}
+  FrozenMap(const KeyValueStore& store, Bytes prefix, Bytes end);
 
-  /// Errors are not seen here: status() has them.
+  /// Errors of the store are not seen here: status() has them. On a fiber both give way among many deleted keys, and
+  /// other fibers may read the map meanwhile. Errors: closed (the fiber was stopped).
   Result<std::optional<Bytes>> get(BytesView key) const override;
   Status scan(BytesView from, BytesView to, const Visit& visit) const override;
   /// It is never changed: unsupported.
   Status apply(std::span<const Change> changes) override;
 
   /// Whether all that was asked for could be read. On the core, when the other thread is done. Errors: corrupt, io.
-  Status status() const { return at_.status(); }
+  Status status() const;
 
  private:
+  Status pass_deleted(BytesView end) const;
+
   const Bytes prefix_;
   mutable KeyValueStore::Iterator at_;
   mutable uint64_t moves_ = 0;  // seeks of at_

@@ -1,5 +1,6 @@
 #include "services/streams/leader/cursors.h"
 
+#include "engine/runtime/slices.h"
 #include "engine/runtime/timeout.h"
 #include "services/streams/flow/limits.h"
 #include "services/streams/flow/pair_list.h"
@@ -8,7 +9,7 @@ namespace asterism::streams {
 
 static constexpr std::string_view leader_changed = "its flow has another leader";
 
-Result<proto::Reply::Page> read_page(const FlowSnapshot& snapshot, const proto::KeyRange& range) {
+static Result<proto::Reply::Page> scan_page(const FlowSnapshot& snapshot, const proto::KeyRange& range) {
   proto::Reply::Page page;
   PairListWriter pairs;
   TRY_STATUS(snapshot.map.scan(range.from(), range.to(), [&](BytesView key, BytesView value) {
@@ -22,6 +23,12 @@ Result<proto::Reply::Page> read_page(const FlowSnapshot& snapshot, const proto::
   TRY_STATUS(snapshot.frozen.status());
   page.set_pairs(pairs.take());
   return page;
+}
+
+Task<Result<proto::Reply::Page>> read_page(std::shared_ptr<const FlowSnapshot> snapshot, const proto::KeyRange& range) {
+  Result<proto::Reply::Page> page;
+  co_await in_slices([&] { page = scan_page(*snapshot, range); });
+  co_return page;
 }
 
 Result<uint64_t> Cursors::open(uint32_t flow, std::shared_ptr<FlowSnapshot> snapshot, std::optional<StoreId> followed) {
@@ -62,10 +69,10 @@ SqlResult<Cursors::Cursor*> Cursors::use(uint64_t cursor) {
   return &found->second;
 }
 
-SqlResult<proto::Reply::Page> Cursors::read(uint64_t id, const proto::KeyRange& range) {
-  TRY(const Cursor* cursor, use(id));
-  if (cursor->snapshot == nullptr) return sql_error(sqlstate::internal_error, "a feed has ended its snapshot");
-  return read_page(*cursor->snapshot, range);
+Task<SqlResult<proto::Reply::Page>> Cursors::read(uint64_t id, const proto::KeyRange& range) {
+  CO_TRY(const Cursor* cursor, use(id));
+  if (cursor->snapshot == nullptr) co_return sql_error(sqlstate::internal_error, "a feed has ended its snapshot");
+  co_return co_await read_page(cursor->snapshot, range);
 }
 
 Task<SqlResult<proto::Reply>> Cursors::follow(uint64_t id) {

@@ -6,8 +6,8 @@
 
 namespace asterism::streams {
 
-/// About page_bytes of the range's first pairs. Errors: corrupt, io.
-Result<proto::Reply::Page> read_page(const FlowSnapshot& snapshot, const proto::KeyRange& range);
+/// About page_bytes of the range's first pairs. It gives way among deleted rows. Errors: corrupt, io.
+Task<Result<proto::Reply::Page>> read_page(std::shared_ptr<const FlowSnapshot> snapshot, const proto::KeyRange& range);
 
 /// Used by one core.
 class Cursors {
@@ -24,7 +24,7 @@ class Cursors {
   /// With `followed`, the cursor also keeps that store's changes behind the snapshot. Errors: overloaded.
   Result<uint64_t> open(uint32_t flow, std::shared_ptr<FlowSnapshot> snapshot, std::optional<StoreId> followed);
   void close(uint64_t cursor);
-  SqlResult<proto::Reply::Page> read(uint64_t cursor, const proto::KeyRange& range);
+  Task<SqlResult<proto::Reply::Page>> read(uint64_t cursor, const proto::KeyRange& range);
   /// Ends the cursor's snapshot, and waits some seconds for changes. Sets the reply's version and changes.
   Task<SqlResult<proto::Reply>> follow(uint64_t cursor);
 

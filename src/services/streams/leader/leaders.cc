@@ -91,7 +91,7 @@ Task<Result<proto::Reply>> FlowLeaders::answer(proto::Request& request, Instant 
     case proto::Request::kOpen:
       co_return co_await open(request, deadline);
     case proto::Request::kRead: {
-      SqlResult<proto::Reply::Page> page = cursors_.read(request.read().cursor(), request.read().range());
+      SqlResult<proto::Reply::Page> page = co_await cursors_.read(request.read().cursor(), request.read().range());
       if (!page) co_return refusal_for(page.error());
       *reply.add_pages() = std::move(*page);
       co_return reply;
@@ -151,20 +151,21 @@ Task<Result<proto::Reply>> FlowLeaders::open(const proto::Request& request, Inst
     if (!is_table && !reply.stores(i).progress().is_filled()) co_return reply;
   }
   const std::shared_ptr<FlowSnapshot> snapshot = flows_.snapshot(flow);
-  bool needs_cursor = wanted.follows();
+  // A feed must see the steps that are committed while the pages are read.
+  Result<uint64_t> cursor = wanted.follows() ? cursors_.open(flow, snapshot, wanted.stores(0)) : 0;
+  if (!cursor) co_return refusal_for(cursor.error());
+  bool has_more = false;
   size_t bytes = 0;
   for (const proto::KeyRange& range : wanted.ranges()) {
     proto::Reply::Page& page = *reply.add_pages();
     page.set_next(range.from());
     if (bytes < 4 * page_bytes) {
-      CO_TRY(page, read_page(*snapshot, range));
+      CO_TRY(page, co_await read_page(snapshot, range));
     }
     bytes += page.pairs().size();
-    needs_cursor |= !page.next().empty();
+    has_more |= !page.next().empty();
   }
-  if (!needs_cursor) co_return reply;
-  const Result<uint64_t> cursor =
-      cursors_.open(flow, snapshot, wanted.follows() ? std::optional(wanted.stores(0)) : std::nullopt);
+  if (has_more && !wanted.follows()) cursor = cursors_.open(flow, snapshot, std::nullopt);
   if (!cursor) co_return refusal_for(cursor.error());
   reply.set_cursor(*cursor);
   co_return reply;
