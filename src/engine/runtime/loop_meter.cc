@@ -1,6 +1,7 @@
 #include "engine/runtime/loop_meter.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "engine/base/assert.h"
 
