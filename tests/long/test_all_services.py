@@ -11,6 +11,7 @@ import subprocess
 import sys
 import time
 
+import cassandra.cluster
 import pika
 import pytest
 import requests
@@ -216,7 +217,7 @@ OLDER = [tables, log, files, jobs, swarms, applications, ledgers]
 LOADS = [*OLDER, keys, queues, content, streams, large]
 OVERLOADED = pytest.mark.xfail(reason="with all services on two cores requests time out, and applications lose leases",
                                raises=(CommandFailed, subprocess.CalledProcessError, requests.HTTPError,
-                                       pika.exceptions.AMQPConnectionError))
+                                       pika.exceptions.AMQPConnectionError, cassandra.cluster.NoHostAvailable))
 
 
 @pytest.mark.parametrize("loads", [*(pytest.param([load], id=load.__name__) for load in LOADS),
