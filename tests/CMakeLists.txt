@@ -170,6 +170,8 @@ python_test(fault.replication_factor 120 fault tests/fault/test_replication_fact
 python_test(fault.datacenters 120 fault tests/fault/test_datacenters.py)
 python_test(fault.emergencies 600 fault tests/fault/test_emergencies.py)
 python_test(fault.balance 360 fault tests/fault/test_balance.py)
+# Its clients must keep one node busy for a third of a core, or their load does not count as one.
+set_tests_properties(fault.balance PROPERTIES RUN_SERIAL ON)
 # They give their bridge the same addresses (lib/namespaces.py).
 set_tests_properties(fault.faults fault.conditional fault.slow_links swarms.clients PROPERTIES RESOURCE_LOCK bridge)
 # It compares latencies of some milliseconds.

@@ -200,6 +200,7 @@ def test_a_node_that_has_too_much_to_do_gets_other_tokens(tmp_path):
             assert outlook(cluster)["ring"] == ring, "nothing else moved"
         finally:
             clients.stop()
+            print(f"{clients.counted} counts, {clients.failed} failed")
         assert clients.counted > 100 > clients.failed and not clients.wrong, clients.wrong[:5]
 
 
