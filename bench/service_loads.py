@@ -435,7 +435,9 @@ LOADS: dict[str, Load] = {
     **{f"file-{kind}": file_operations(kind)
        for kind in ("stat", "mkdir", "rename", "create", "read", "put", "write-large", "read-large")},
     "fs": put_and_get,
+    "view-copy": views("q0"),
     "view-filter": views("q1"),
+    "view-hop": views("q5"),
     "view-join": views("q4"),
     "views": views(*QUERIES),
     "sql": sql_statements,
