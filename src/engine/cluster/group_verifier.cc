@@ -47,7 +47,7 @@ Task<Result<Bytes>> GroupVerifier::serve_digest(RpcRequest request) {
     uint64_t digest = 0;
   };
   std::shared_ptr<Work> work;
-  const auto freeze = std::make_shared<raft::Host::AtIndex>([&](const group::StoredMap& map) {
+  const auto freeze = std::make_shared<raft::Host::AtIndex>([&](group::StoredMap& map) {
     work = std::make_shared<Work>(Work{group::FrozenMap(store_, group, map), map.applied()});
   });
   host_.at_index(group, wanted, freeze);
@@ -55,7 +55,7 @@ Task<Result<Bytes>> GroupVerifier::serve_digest(RpcRequest request) {
   for (Instant until = executor_.now() + standstill_max; !work;) {
     co_await host_.between_entries(group);
     if (work) break;
-    const group::StoredMap* map = host_.stored_map(group);
+    group::StoredMap* map = host_.stored_map(group);
     if (in.failed() || map == nullptr) co_return fail(ErrorCode::not_found, "the group does not run there");
     if (wanted.value == 0 || map->applied() == wanted) {
       (*freeze)(*map);

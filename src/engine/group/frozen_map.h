@@ -6,11 +6,11 @@
 
 namespace asterism::group {
 
-/// It has the entries up to StoredMap::applied(). Not made while the map is partly written: see
+/// It makes a checkpoint, and so has the entries up to StoredMap::applied(). Made only between entries: see
 /// LocalGroups::between_entries().
 class FrozenMap final : public asterism::FrozenMap {
  public:
-  FrozenMap(const StateStore& store, ShardId group, const StoredMap& map);
+  FrozenMap(const StateStore& store, ShardId group, StoredMap& map);
 };
 
 }  // namespace asterism::group

@@ -32,6 +32,8 @@ class LocalGroups {
   /// Completes when this node has applied everything that was committed when it was called. Errors: not_leader,
   /// unavailable, overloaded.
   virtual Task<Status> read_barrier(ShardId group) = 0;
+  /// Whether a read needs no barrier now: this node leads by a lease, and has applied all that is committed.
+  virtual bool is_current(ShardId group) = 0;
   /// Calls `reader` while no entry is applied, on a fiber if the group's machine gives way, and adds its time to the
   /// group's load. Cancelling the task stops it. Errors: unavailable (the replica has ended or was replaced; drop what
   /// `reader` has found).
@@ -52,7 +54,7 @@ class LocalGroups {
   /// As is_leader(), and also while a stopped node is still named as the leader.
   virtual bool serves_reads(ShardId group) const = 0;
   /// Null where the group does not run here, or has none.
-  virtual const StoredMap* stored_map(ShardId group) const = 0;
+  virtual StoredMap* stored_map(ShardId group) const = 0;
 
   // Of groups that run here.
 

@@ -14,12 +14,21 @@ constexpr size_t prefix_bytes = 8;  // of a key in the store: group and generati
 constexpr uint64_t get_work = 10, seek_work = 30, visit_work = 2, change_work = 5;
 /// A scan gives way after so many tombstones, and remembers their range.
 constexpr uint64_t tombstones_at_once = 256;
-/// Changes that take more slices are committed in parts.
-constexpr uint64_t slices_committed_at_once = 8;
+/// The same for removals that are held.
+constexpr uint64_t held_removals_remembered = 32;
+/// A checkpoint that takes more slices is written in parts. It waits for its turn only after entries of many slices.
+constexpr uint64_t slices_written_at_once = 2, slices_worth_waiting = 8;
+/// With more changes, a search among them would miss the processor's caches.
+constexpr size_t held_changes_max = 8192;
+/// What a change takes in memory beside its key and value.
+constexpr int64_t held_overhead_bytes = 128;
+constexpr int64_t much_held_bytes = 1 << 20;
 /// A group may write so much during a flush that lags.
 constexpr uint64_t light_writer_bytes_max = 128 << 10;
 
 std::unexpected<Error> half_applied() { return fail(ErrorCode::unavailable, "the group is applying a long command"); }
+
+int64_t size_of_value(const std::optional<Bytes>& value) { return value ? std::ssize(*value) : 0; }
 
 Bytes encode_index(LogIndex index) {
   Bytes bytes;
@@ -47,11 +56,23 @@ KeyValueStore::Range StoredMap::range_of(ShardId group) {
   return {.first = stored_key(group, 0, 0), .last = stored_key(group, UINT32_MAX, end_kind)};
 }
 
+/// Keys often come twice, or in order.
+StoredMap::HeldChanges::iterator StoredMap::lower_bound(BytesView key) const {
+  if (latest_ != held_.end()) {
+    const int order = key.compare(latest_->first);
+    if (order == 0) return latest_;
+    if (order > 0 && (++latest_ == held_.end() || key <= latest_->first)) return latest_;
+  }
+  return latest_ = held_.lower_bound(key);
+}
+
 Result<std::optional<Bytes>> StoredMap::get(BytesView wanted) const {
   if (is_half_applied_) return half_applied();
   spend_work(get_work);
-  if (const auto changed = changes_.find(wanted); changed != changes_.end()) return changed->second;
-  Result<std::optional<Bytes>> value = store_.map().get(key(generation_, entry_kind, wanted));
+  const auto held = lower_bound(wanted);
+  const bool is_held = held != held_.end() && held->first == wanted;
+  Result<std::optional<Bytes>> value =
+      is_held ? held->second.value : store_.map().get(key(generation_, entry_kind, wanted));
   if (value && *value) spend_work(work_of_copy((*value)->size()));
   return value;
 }
@@ -69,68 +90,110 @@ bool StoredMap::pass_tombstones(KeyValueStore::Iterator& stored) const {
   return has_paused;
 }
 
-/// An iterator at the first key in the store.
-KeyValueStore::Iterator StoredMap::seek(BytesView from, BytesView to) const {
+Status StoredMap::scan(BytesView from, BytesView to, const Visit& visit) const {
+  if (is_half_applied_) return half_applied();
   spend_work(seek_work);
-  const BytesView first = std::min(empty_.skip(from), to);
-  const bool has_skipped = first != from;
+  const BytesView first = empty_.skip(from);
+  if (first >= to) return {};
+  struct Leave {
+    ~Leave() { --scans; }
+    uint32_t& scans;
+  } const leave{++scans_};
+  bool has_passed_many = first != from;
+  auto held = held_.lower_bound(first);
+  const auto held_end = held_.lower_bound(to);
   auto stored = store_.map().iterate({.lower = key(generation_, entry_kind, first),
                                       .upper = key(generation_, entry_kind, to),
                                       .skips_max = tombstones_at_once});
   stored.seek_first();
-  const bool has_passed_many = pass_tombstones(stored);
-  if ((has_skipped || has_passed_many) && stored.status())
-    empty_.add(from, stored.valid() ? stored.key().substr(prefix_bytes + 1) : to);
-  return stored;
-}
-
-Status StoredMap::scan(BytesView from, BytesView to, const Visit& visit) const {
-  if (is_half_applied_) return half_applied();
-  if (from >= to) return {};
-  auto stored = seek(from, to);
-  auto changed = changes_.lower_bound(from);
-  const auto changed_end = changes_.lower_bound(to);
-  while (true) {
+  bool has_found_any = false;
+  const auto note_found = [&](BytesView key) {
+    if (!std::exchange(has_found_any, true) && has_passed_many) empty_.add(from, key);
+  };
+  for (uint64_t steps = 1;; ++steps) {
     spend_work(visit_work);
-    const bool more = stored.valid() || (pass_tombstones(stored) && stored.valid());
+    has_passed_many |= (!stored.valid() && pass_tombstones(stored)) || steps == held_removals_remembered;
+    const bool more = stored.valid();
     if (!more) TRY_STATUS(stored.status());
     const BytesView next = more ? stored.key().substr(prefix_bytes + 1) : BytesView();
-    if (changed != changed_end && (!more || changed->first <= next)) {
-      if (more && changed->first == next) stored.next();
-      if (changed->second && !visit(changed->first, *changed->second)) return {};
-      ++changed;
+    if (held != held_end && (!more || held->first <= next)) {
+      if (more && held->first == next) stored.next();
+      const auto& [key, change] = *held++;
+      if (!change.value) continue;
+      note_found(key);
+      if (!visit(key, *change.value)) return {};
     } else if (more) {
+      note_found(next);
       if (!visit(next, stored.value())) return {};
       stored.next();
     } else {
+      note_found(to);
       return {};
     }
   }
 }
 
 Status StoredMap::apply(std::span<const Change> changes) {
-  if (changes_.empty()) changed_bytes_ = 0;
-  // Changes in the order of their keys need no search.
-  auto behind = changes_.end();
-  for (const Change& change : changes) {
-    behind = std::next(changes_.insert_or_assign(behind, change.key, change.value));
-    count_change(change.key, change.value);
+  for (const Change& change : changes) hold(change.key, change.value, false);
+  return {};
+}
+
+Status StoredMap::write(BytesView key, std::optional<Bytes> value) {
+  hold(key, std::move(value), false);
+  return {};
+}
+
+Status StoredMap::add(BytesView key, Bytes value) {
+  hold(key, std::move(value), true);
+  return {};
+}
+
+void StoredMap::hold(BytesView key, std::optional<Bytes> value, bool is_new) {
+  const auto bytes = static_cast<uint64_t>(std::ssize(key) + size_of_value(value));
+  auto held = lower_bound(key);
+  if (held == held_.end() || held->first != key) {
+    latest_ = held = held_.emplace_hint(held, key, Held{.is_new = is_new});
+    count_held(std::ssize(key) + held_overhead_bytes);
   }
-  return {};
-}
-
-Status StoredMap::write(Bytes key, std::optional<Bytes> value) {
-  if (changes_.empty()) changed_bytes_ = 0;
-  const auto changed = changes_.insert_or_assign(changes_.end(), std::move(key), std::move(value));
-  count_change(changed->first, changed->second);
-  return {};
-}
-
-void StoredMap::count_change(BytesView changed, const std::optional<Bytes>& value) {
-  const size_t bytes = changed.size() + (value ? value->size() : 0);
+  if (value && !held->second.value) empty_.note_key(key);
+  if (!value && held->second.is_new) {
+    release(held);
+  } else {
+    count_held(size_of_value(value) - size_of_value(held->second.value));
+    // An assignment could keep the memory of a larger value.
+    held->second.value.reset();
+    held->second.value = std::move(value);
+  }
+  const uint64_t work = change_work + work_of_copy(bytes);
   changed_bytes_ += bytes;
-  spend_work(change_work + work_of_copy(bytes));
+  changed_work_ += work;
+  spend_work(work);
 }
+
+void StoredMap::count_held(int64_t bytes) {
+  held_bytes_ += bytes;
+  store_.count_held(bytes);
+}
+
+void StoredMap::release(HeldChanges::iterator change) {
+  count_held(-(std::ssize(change->first) + held_overhead_bytes + size_of_value(change->second.value)));
+  latest_ = held_.erase(change);
+}
+
+void StoredMap::forget_held() {
+  held_.clear();
+  latest_ = held_.end();
+  count_held(-held_bytes_);
+  changed_bytes_ = changed_work_ = 0;
+  empty_.clear();
+}
+
+void StoredMap::drop_changes() {
+  forget_held();
+  applied_ = written_;
+}
+
+bool StoredMap::holds_much() const { return held_bytes_ > much_held_bytes; }
 
 bool StoredMap::must_wait(size_t entry_bytes) const {
   return store_.behind() && unflushed_bytes() + entry_bytes > light_writer_bytes_max;
@@ -150,8 +213,7 @@ void StoredMap::remove(uint32_t from, uint32_t to) {
 }
 
 void StoredMap::erase() {
-  changes_.clear();
-  empty_.clear();
+  forget_held();
   remove(0, UINT32_MAX);
 }
 
@@ -167,22 +229,25 @@ bool StoredMap::begin(BytesView name, LogIndex index) {
   const bool there = stored && *stored && (*stored)->size() == sizeof(uint64_t);
   const LogIndex applied{there ? load_big_endian<uint64_t>((*stored)->data()) : 0};
   if (applied < index) return false;
-  changes_.clear();
-  empty_.clear();
+  forget_held();
   generation_ = generation;
   applied_ = written_ = applied;
   return true;
 }
 
-void StoredMap::add_change(KeyValueStore::Batch& batch, BytesView changed, const std::optional<Bytes>& value) {
+/// It is not held afterwards. Returns the work that this is.
+uint64_t StoredMap::add_first_held(KeyValueStore::Batch& batch) {
+  const auto& [changed, change] = *held_.begin();
   const Bytes stored = key(generation_, entry_kind, changed);
-  if (value) {
-    batch.put(stored, *value);
-    empty_.note_key(changed);
+  if (change.value) {
+    batch.put(stored, *change.value);
   } else {
     batch.remove(stored);
     store_.note_removal(stored);
   }
+  const uint64_t work = change_work + work_of_copy(changed.size() + size_of_value(change.value));
+  release(held_.begin());
+  return work;
 }
 
 void StoredMap::write_position(KeyValueStore::Batch& batch) {
@@ -191,44 +256,53 @@ void StoredMap::write_position(KeyValueStore::Batch& batch) {
   written_ = applied_;
 }
 
-/// Writes all changes if they are many and the store allows it. The caller then writes the position and ends the parts.
-bool StoredMap::write_parts() {
+/// If the changes are many and the store allows it.
+bool StoredMap::begin_parts() {
   if (thread_work.suspendable == nullptr) return false;
   const uint64_t slice_work = thread_work.suspendable->slice_work();
-  const uint64_t all_work = changes_.size() * change_work + work_of_copy(changed_bytes_);
-  if (all_work <= slices_committed_at_once * slice_work || !store_.begin_parts()) return false;
+  const uint64_t all_work = held_.size() * change_work + work_of_copy(held_bytes_);
+  const bool waits = changed_work_ > slices_worth_waiting * slice_work;
+  return all_work > slices_written_at_once * slice_work && store_.begin_parts(waits);
+}
+
+void StoredMap::checkpoint() {
+  ASSERT(!is_half_applied_ && scans_ == 0);
+  if (held_.empty()) return;
+  KeyValueStore::Batch batch;
+  while (!held_.empty()) add_first_held(batch);
+  write_position(batch);
+}
+
+void StoredMap::checkpoint_in_parts() {
+  ASSERT(scans_ == 0);
+  if (!begin_parts()) return checkpoint();
+  const uint64_t slice_work = thread_work.suspendable->slice_work();
   is_partly_written_ = true;
-  while (!changes_.empty()) {
+  while (!held_.empty()) {
     KeyValueStore::Batch batch;
     uint64_t work = 0;
-    for (; !changes_.empty() && work <= slice_work / 2; changes_.erase(changes_.begin())) {
-      const auto& [changed, value] = *changes_.begin();
-      add_change(batch, changed, value);
-      work += change_work + work_of_copy(changed.size() + (value ? value->size() : 0));
-    }
+    while (!held_.empty() && work <= slice_work / 2) work += add_first_held(batch);
     // The memtable copies a large value once more.
     if (work > slice_work) spend_work(work);
     write_batch(batch);
     spend_work(work);
   }
+  KeyValueStore::Batch last;
+  write_position(last);
   is_partly_written_ = false;
-  return true;
+  store_.end_parts();
 }
 
 void StoredMap::commit(LogIndex index) {
-  const bool has_changes = !changes_.empty();
-  const bool has_parts = has_changes && write_parts();
   applied_ = std::max(applied_, index);
-  if (!has_changes) return;
-  KeyValueStore::Batch batch;
-  for (const auto& [changed, value] : changes_) add_change(batch, changed, value);
-  write_position(batch);
-  changes_.clear();
-  if (has_parts) store_.end_parts();
+  const bool can_give_way = thread_work.suspendable != nullptr;
+  if (held_.size() > held_changes_max || store_.holds_too_much() || (holds_much() && !can_give_way))
+    checkpoint_in_parts();
+  changed_bytes_ = changed_work_ = 0;
 }
 
 void StoredMap::sync(Callback<void> done) {
-  ASSERT(!is_half_applied_);
+  checkpoint();
   if (written_ != applied_) {
     KeyValueStore::Batch batch;
     write_position(batch);

@@ -1,6 +1,9 @@
 #include "engine/group/stored_map.h"
 
+#include <random>
+
 #include "engine/group/frozen_map.h"
+#include "engine/runtime/one_shot.h"
 #include "engine/runtime/slices.h"
 #include "engine/storage/test_rig.h"
 
@@ -17,6 +20,126 @@ Task<std::unique_ptr<StateStore>> open_small_store(TestRig& rig) {
 void write_entry(StoredMap& map, size_t bytes) {
   must(map.write(std::to_string(map.applied().value), Bytes(bytes, 'v')));
   map.commit(map.applied() + 1);
+  map.checkpoint();
+}
+
+using Contents = std::map<Bytes, Bytes>;
+
+Contents contents_of(const OrderedMap& map, BytesView from = "", BytesView to = "\xff") {
+  Contents all;
+  must(map.scan(from, to, [&](BytesView key, BytesView value) { return all.emplace(key, value).second; }));
+  return all;
+}
+
+TEST(StoredMap, ReadsSeeHeldAndStoredChangesAlike) {
+  for (uint32_t seed = 1; seed <= 10; ++seed) {
+    TestRig rig;
+    rig.run([](TestRig& on, std::mt19937 random) -> Task<void> {
+      const auto store = co_await open_small_store(on);
+      StoredMap map(*store, ShardId{1});
+      Contents model, at_checkpoint;
+      const auto any_key = [&] { return fmt::format("{:03}", random() % 200); };
+      for (int step = 0; step < 1500; ++step) {
+        const Bytes key = any_key(), value = std::to_string(step);
+        const uint32_t choice = random() % 100;
+        if (choice < 60) {
+          must(model.contains(key) || choice < 20 ? map.write(key, value) : map.add(key, value));
+          model[key] = value;
+        } else if (choice < 90) {
+          must(map.write(key, std::nullopt));
+          model.erase(key);
+        } else if (choice < 93) {
+          // So many removals in a row are remembered as an empty range.
+          for (int number = std::stoi(key); number < std::stoi(key) + 50; ++number) {
+            must(map.write(fmt::format("{:03}", number), std::nullopt));
+            model.erase(fmt::format("{:03}", number));
+          }
+        } else if (choice < 99) {
+          map.commit(map.applied() + 1);
+          EXPECT_EQ(contents_of(FrozenMap(*store, ShardId{1}, map)), model);
+          at_checkpoint = model;
+        } else {
+          map.drop_changes();
+          model = at_checkpoint;
+        }
+        const Bytes from = any_key(), to = std::max(from, any_key());
+        EXPECT_EQ(contents_of(map, from, to), Contents(model.lower_bound(from), model.lower_bound(to))) << step;
+        EXPECT_EQ(must(map.get(from)), model.contains(from) ? std::optional(model[from]) : std::nullopt) << step;
+      }
+      co_await sleep_for(10s);
+    }(rig, std::mt19937(seed)));
+  }
+}
+
+TEST(StoredMap, HoldsBoundedMemoryAndWritesNothingOfAKeyThatCameAndWent) {
+  TestRig rig;
+  rig.run([](TestRig& on) -> Task<void> {
+    const auto store = co_await open_small_store(on);
+    StoredMap map(*store, ShardId{1}), other(*store, ShardId{2});
+    for (int i = 0; i < 10'000; ++i) {
+      must(map.add(std::to_string(i), Bytes(1000, 'v')));
+      map.commit(map.applied() + 1);
+      must(map.write(std::to_string(i), std::nullopt));
+      must(other.write("hot", Bytes(1000, 'v')));
+      other.commit(other.applied() + 1);
+    }
+    EXPECT_FALSE(map.holds_changes());
+    auto stored = store->map().iterate();
+    stored.seek_first();
+    EXPECT_FALSE(stored.valid());
+
+    for (int i = 0; i < 2000; ++i) {
+      StoredMap& each = i % 2 == 0 ? map : other;
+      must(each.write(std::to_string(i), Bytes(1000, 'v')));
+      each.commit(each.applied() + 1);
+      EXPECT_FALSE(store->holds_too_much());
+    }
+    co_await sleep_for(10s);
+  }(rig));
+}
+
+TEST(StoredMap, ScansPassHeldRemovalsOnce) {
+  TestRig rig;
+  rig.run([](TestRig& on) -> Task<void> {
+    const auto store = co_await open_small_store(on);
+    StoredMap map(*store, ShardId{1});
+    const auto work_of_draining = [&](int count) {
+      for (int i = 0; i < count; ++i) must(map.write(fmt::format("{:05}", i), ""));
+      const uint64_t before = thread_work.counted;
+      for (int i = 0; i < count; ++i) {
+        Bytes first;
+        must(map.scan("", "\xff", [&](BytesView key, BytesView) { return (first = key).empty(); }));
+        must(map.write(first, std::nullopt));
+      }
+      EXPECT_EQ(contents_of(map), Contents());
+      return thread_work.counted - before;
+    };
+    const uint64_t few = work_of_draining(300);
+    EXPECT_LT(work_of_draining(3000), 11 * few);
+  }(rig));
+}
+
+TEST(StateStore, WritesBlobFilesAgainWhenMostOfTheirValuesAreDeleted) {
+  TestRig rig;
+  rig.run([](TestRig& on) -> Task<void> {
+    const auto store = co_await open_small_store(on);
+    StoredMap map(*store, ShardId{1});
+    constexpr size_t rounds = 40, values = 8;
+    const auto write_and_sync = [&](size_t round, size_t first, std::optional<Bytes> value) -> Task<void> {
+      for (size_t i = first; i < values; ++i) must(map.write(fmt::format("{} {}", round, i), value));
+      map.commit(map.applied() + 1);
+      must(co_await async<void>([&](auto done) { map.sync(std::move(done)); }));
+    };
+    // One value of each file stays.
+    for (size_t round = 0; round < rounds; ++round) {
+      co_await write_and_sync(round, 0, Bytes(StateStore::blob_bytes_min, 'v'));
+      co_await write_and_sync(round, 1, std::nullopt);
+      co_await sleep_for(10s);
+    }
+    EXPECT_EQ(contents_of(map).size(), rounds);
+    EXPECT_LT(store->map().file_bytes(), rounds * values * StateStore::blob_bytes_min / 2);
+    co_await sleep_for(100s);
+  }(rig));
 }
 
 TEST(StoredMap, OnlyHeavyWritersWaitForALaggingFlush) {
@@ -87,7 +210,7 @@ TEST(StoredMap, AChangeInPartsGetsATurnBetweenFlushes) {
     while (store->flushes() < 3) co_await sleep_for(1ms);
 
     bool has_parts = false;
-    co_await in_slices([&] { has_parts = store->begin_parts(); });
+    co_await in_slices([&] { has_parts = store->begin_parts(true); });
     EXPECT_TRUE(has_parts);
     const uint64_t flushes = store->flushes();
     co_await sleep_for(100ms);

@@ -19,6 +19,8 @@ constexpr Duration copying_limit = 5s;  // without a request for more
 constexpr uint64_t least_entry_bytes = 64 << 10;
 /// Of the write-ahead log, before groups are asked to release the oldest.
 constexpr size_t segments_kept = 2;
+/// Of the bytes of a group's entries, bases repeat one in so many.
+constexpr uint64_t repeated_one_in = 10;
 
 /// Whether a message may overtake entries. Elections and leases depend on these arriving in time.
 static bool is_like_heartbeat(MessageKind kind) {
@@ -130,7 +132,7 @@ uint64_t Host::kept_entry_bytes() const {
 
 const Raft& Host::raft(ShardId id) const { return *find(id)->raft; }
 
-const StoredMap* Host::stored_map(ShardId id) const {
+StoredMap* Host::stored_map(ShardId id) const {
   Group* group = find(id);
   return group ? group->machine.stored_map() : nullptr;
 }
@@ -294,7 +296,10 @@ void Host::write(Group& group, Write write) {
     if (!write.snapshot && !replaces && is_worth_a_reference(write)) refer(group, *kept, next);
   }
   if (group.machine.stored_map() != nullptr)
-    for (const Entry& entry : write.entries) new_map_entry_bytes_ += entry.bytes().size();
+    for (const Entry& entry : write.entries) {
+      new_map_entry_bytes_ += entry.bytes().size();
+      group.bytes_since_base += entry.cost();
+    }
   ++counters_.writes;
   next.records = next.base ? group.log->encode_base(options_.record_bytes)
                            : GroupLog::encode_write(write, options_.record_bytes, group.log->referenced());
@@ -327,20 +332,22 @@ void Host::refer(Group& group, KeptLog& kept, Append& append) {
 
 void Host::write_base(Group& group) {
   if (std::exchange(group.base_pending, true)) return;
+  group.bytes_since_base = 0;
   append(group, {groups_.at(group.id), group.log->snapshot_meta().index, std::nullopt,
                  group.log->encode_base(options_.record_bytes)});
 }
 
-/// A base repeats the entries behind the snapshot. Where those are many, the next snapshot is due already, and its base
-/// is smaller. A start without the base skips the entries that the stored map has.
-bool Host::may_postpone_base(const Group& group) const {
-  const bool has_long_tail = group.log->entry_bytes() >= 2 * options_.snapshot_after_bytes;
+/// A base repeats the entries behind the snapshot. Where those are many, the next snapshot is due already or soon, and
+/// its base may be smaller. A start without the base skips the entries that the stored map has.
+bool Host::may_postpone_base(const Group& group, uint64_t repeated_bytes_max) const {
+  const bool has_long_tail = group.log->entry_bytes() >= repeated_bytes_max;
   const bool has_room = wal_->segments() <= 2 * segments_kept;
   return has_long_tail && has_room && group.machine.stored_map() != nullptr && !group.has_blob();
 }
 
 void Host::record_snapshot(Group& group) {
-  if (may_postpone_base(group)) return maybe_snapshot(group);
+  const uint64_t share_bytes = std::max(group.bytes_since_base / repeated_one_in, least_entry_bytes);
+  if (may_postpone_base(group, std::min(share_bytes, 2 * options_.snapshot_after_bytes))) return maybe_snapshot(group);
   write_base(group);
 }
 
@@ -458,7 +465,8 @@ void Host::maybe_snapshot(Group& group) {
   }
   if (is_copied) most = std::max(most, copying_bytes_most);
   const bool has_worked_long = group.work_since_snapshot >= options_.snapshot_after_work && !is_copied;
-  if (log.entry_bytes() >= most || has_worked_long || group.has_obsolete_blob()) take_snapshot(group);
+  if (log.entry_bytes() >= most || has_worked_long || group.wants_snapshot || group.has_obsolete_blob())
+    take_snapshot(group);
   if (new_map_entry_bytes_ >= options_.map_entry_bytes_most / 4) limit_map_entries();
 }
 
@@ -500,6 +508,8 @@ void Host::take_snapshot(Group& group) {
   if (group.batch || !applies_) return;  // the machine may hold half an entry
   StoredMap* map = group.machine.stored_map();
   if (map != nullptr && map->applied() < meta.index) return;  // a copy has arrived, and is about to replace the map
+  group.wants_snapshot = map != nullptr && map->holds_much();
+  if (group.wants_snapshot) return begin_checkpoint(group);
   ++counters_.snapshots;
   group.work_since_snapshot = {};
   KeptLog* kept = group.machine.kept_log();
@@ -537,7 +547,7 @@ size_t Host::rewrite_oldest() {
   size_t asked = 0;
   for (ShardId holder : wal_->oldest_live().holders) {
     Group* group = find(holder);
-    if (group == nullptr || may_postpone_base(*group)) continue;
+    if (group == nullptr || may_postpone_base(*group, 2 * options_.snapshot_after_bytes)) continue;
     write_base(*group);
     if (++asked == groups_at_once) break;
   }
@@ -546,6 +556,7 @@ size_t Host::rewrite_oldest() {
 
 /// Goes on when all groups are at rest: others write to the log.
 void Host::tidy() {
+  checkpoint_old_changes();
   const size_t rewritten = rewrite_oldest();
   if (!stopped()) tidy_timer_.arm(executor_.now() + (rewritten > 0 ? options_.tick : tidy_every), [this] { tidy(); });
 }
@@ -718,6 +729,13 @@ Task<Status> Host::read_barrier(ShardId id) {
   auto index = co_await answer.receive();
   if (!index) co_return fail(index.error());
   co_return Status{};
+}
+
+bool Host::is_current(ShardId id) {
+  Group* group = find(id);
+  if (group == nullptr || stopped()) return false;
+  make_up_ticks();
+  return group->raft->read_by_lease() && group->raft->applied_index() >= group->raft->commit_index();
 }
 
 void Host::fail_waiters(Group& group, ErrorCode code, const char* why) {

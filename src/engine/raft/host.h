@@ -116,6 +116,7 @@ class Host final : public group::LocalGroups {
   Status propose(ShardId group, Buffer payload, OneShot<Committed>::Sender outcome) override;
   bool must_wait(ShardId group, size_t bytes) const override;
   Task<Status> read_barrier(ShardId group) override;
+  bool is_current(ShardId group) override;
   Task<Status> read(ShardId group, std::move_only_function<void()> reader) override;
   Task<void> between_entries(ShardId group) override;
   void add_work(ShardId group, Duration time) override;
@@ -124,7 +125,7 @@ class Host final : public group::LocalGroups {
   group::KnownLeader known_leader(ShardId group) const override;
   bool is_leader(ShardId group) const override;
   bool serves_reads(ShardId group) const override { return leader(group) == options_.self; }
-  const StoredMap* stored_map(ShardId group) const override;
+  StoredMap* stored_map(ShardId group) const override;
   Term term(ShardId group) const override { return raft(group).term(); }
   bool is_intact(ShardId group) const override { return !raft(group).recovering() && !is_damaged(group); }
   std::vector<NodeId> voters_that_keep_up(ShardId group) const override;
@@ -156,7 +157,7 @@ class Host final : public group::LocalGroups {
   /// The groups that have gone on without entries that were committed here, since the last call.
   std::set<ShardId> take_diverged() { return std::exchange(diverged_, {}); }
   /// Calls the listener when the group's stored map is exactly at that index, unless the listener is destroyed before.
-  using AtIndex = std::function<void(const StoredMap&)>;
+  using AtIndex = std::function<void(StoredMap&)>;
   void at_index(ShardId group, LogIndex index, std::weak_ptr<AtIndex> listener);
   /// Whether any group still makes good a lost disk. An essential group that this node only follows need not.
   bool recovering() const;
@@ -201,7 +202,7 @@ class Host final : public group::LocalGroups {
   void carry_out(Group& group);
   void write(Group& group, Write write);
   void write_base(Group& group);
-  bool may_postpone_base(const Group& group) const;
+  bool may_postpone_base(const Group& group, uint64_t repeated_bytes_max) const;
   void record_snapshot(Group& group);
   struct Append;
   bool is_worth_a_reference(const Write& write) const;
@@ -217,6 +218,8 @@ class Host final : public group::LocalGroups {
   void apply_batch(Group& group);
   bool apply_entry(Group& group, const Entry& entry);
   void end_batch(Group& group);
+  void begin_checkpoint(Group& group);
+  void checkpoint_old_changes();
   static void interrupt(Group& group);
   void finish_reads(Group& group);
   void send_chunk(Group& group, const ChunkRequest& request);
@@ -252,6 +255,7 @@ class Host final : public group::LocalGroups {
   std::map<ShardId, group::KnownLeader> leaders_while_stopped_;
   std::set<NodeId> unreachable_;
   std::set<ShardId> awake_;                                   // are ticked
+  std::map<ShardId, Instant> holding_since_;                  // their maps may hold changes
   std::vector<ShardId> touched_;                              // have output to carry out
   std::map<std::pair<NodeId, bool>, BufferWriter> outgoing_;  // batches of this turn; true: of heartbeats
   std::multimap<std::pair<ShardId, LogIndex>, std::weak_ptr<AtIndex>> at_index_;

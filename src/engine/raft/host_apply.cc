@@ -7,6 +7,9 @@ namespace asterism::raft {
 /// make large changes, and a replica that catches up gets thousands at once.
 constexpr uint64_t batch_changed_bytes_most = 2 << 20;
 constexpr Duration store_room_poll = 10ms;
+/// Host::tidy() looks once a second.
+constexpr Duration checkpoint_after = 1s;
+static_assert(checkpoint_after + 1s < StoredMap::held_time_max);
 
 void Host::apply(Group& group, std::vector<Entry> entries) {
   if (!applies_) return;
@@ -24,14 +27,14 @@ void Host::apply(Group& group, std::vector<Entry> entries) {
 }
 
 Task<void> Host::keep_applying(Group& group) {
-  while (group.batch || (!group.unapplied.empty() && !stopped())) {
+  while (group.batch || ((group.has_unapplied() || group.wants_checkpoint) && !stopped())) {
     if (group.batch) {
       do co_await group.batch->fiber->next_turn();
       while (!group.resume_batch());
     } else {
       co_await long_turn();
       const StoredMap* map = group.machine.stored_map();
-      const size_t bytes = group.unapplied[group.next_unapplied].bytes().size();
+      const size_t bytes = group.has_unapplied() ? group.unapplied[group.next_unapplied].bytes().size() : 0;
       while (map != nullptr && map->must_wait(bytes)) co_await sleep_for(store_room_poll);
       if (group.seat && !group.seat_of_entries) group.seat_entries(co_await group.seat->take());
       if (stopped() || !begin_batch(group)) continue;
@@ -77,14 +80,17 @@ void Host::apply_batch(Group& group) {
     return map->changed_bytes() < batch_changed_bytes_most &&
            std::max(counted, clock_.now() - batch.began) < Executor::slice_time;
   };
-  do {
+  while (group.has_unapplied()) {
     // Moved out, because more entries may come while it gives way.
     const Entry entry = std::move(group.unapplied[group.next_unapplied++]);
     if (entry.kind == EntryKind::normal) batch.entries_work += entry_work + byte_work * entry.bytes().size();
     if (!apply_entry(group, entry)) return map->drop_changes();
     batch.last = entry.index;
-  } while (group.next_unapplied < group.unapplied.size() && (map == nullptr || has_room()));
-  if (map != nullptr) map->commit(batch.last);
+    if (map != nullptr && !has_room()) break;
+  }
+  if (map == nullptr) return;
+  map->commit(batch.last);
+  if (std::exchange(group.wants_checkpoint, false)) map->checkpoint_in_parts();
 }
 
 /// False if the batch was stopped, which may have changed what the entry did.
@@ -98,6 +104,7 @@ bool Host::apply_entry(Group& group, const Entry& entry) {
     const auto waiting = at_index_.extract({group.id, entry.index});
     if (waiting.empty()) break;
     map->commit(entry.index);
+    map->checkpoint_in_parts();
     if (const auto listener = waiting.mapped().lock()) (*listener)(*map);
   }
   auto proposal = group.proposals.extract(entry.index);
@@ -115,13 +122,40 @@ void Host::end_batch(Group& group) {
   const LogIndex last = batch.last;
   const Duration took = clock_.now() - batch.began - (batch.fiber ? batch.fiber->suspended_time() : 0s);
   group.work_s.add(batch.began, std::chrono::duration<double>(batch.entries_work + took).count());
-  if (group.machine.stored_map() != nullptr) group.work_since_snapshot += took;
+  if (const StoredMap* map = group.machine.stored_map()) {
+    if (last != LogIndex()) group.work_since_snapshot += took;
+    if (map->holds_changes())
+      holding_since_.try_emplace(group.id, batch.began);
+    else
+      holding_since_.erase(group.id);
+  }
   group.batch.reset();
   if (group.next_unapplied >= group.seated_entries) group.seat_of_entries.release();
   if (group.next_unapplied == group.unapplied.size()) group.forget_unapplied();
   if (group.migrating != nullptr)
     if (const auto failure = group.migrating->failure()) return stop(*failure);
-  group.raft->applied(last);
+  if (last != LogIndex()) group.raft->applied(last);
+}
+
+/// It runs as a batch does, so that it can give way.
+void Host::begin_checkpoint(Group& group) {
+  group.wants_checkpoint = true;
+  if (group.applier.size() == 0) group.applier.spawn(keep_applying(group));
+}
+
+/// Held changes take memory that other groups need, and deletions among them free no disk.
+void Host::checkpoint_old_changes() {
+  if (!applies_) return;
+  for (auto holder = holding_since_.begin(); holder != holding_since_.end();) {
+    Group* group = find(holder->first);
+    if (group == nullptr || !group->machine.stored_map()->holds_changes()) {
+      holder = holding_since_.erase(holder);
+      continue;
+    }
+    const ChargedTo charged(executor_.meter(), group->account);
+    if (clock_.now() - holder->second >= checkpoint_after) begin_checkpoint(*group);
+    ++holder;
+  }
 }
 
 /// For a machine that ends or gets another state: what it has in memory may be half changed afterwards.
@@ -133,6 +167,7 @@ void Host::interrupt(Group& group) {
   if (group.seat && group.seat->reader != nullptr) group.seat->reader->stop();
   group.applier.cancel();
   group.batch.reset();
+  group.wants_checkpoint = false;
   group.forget_unapplied();
 }
 

@@ -32,12 +32,15 @@ struct Host::Group {
   bool awake = false;
   bool base_pending = false;
   bool snapshot_pending = false;  // a kept log or a stored map is synced for it
+  bool wants_checkpoint = false;  // at the end of the next batch, which may have no entries
+  bool wants_snapshot = false;    // after that checkpoint
   bool campaigns = false;         // as soon as it has started
   Role role = Role::follower;
   RecentRate work_s;             // on followers too, so that a new leader knows most of its load
   std::vector<Entry> unapplied;  // committed
   size_t next_unapplied = 0;
   Duration work_since_snapshot{0};
+  uint64_t bytes_since_base = 0;  // of entries
   const LoopAccount account = thread_work.account;
   std::list<Append> unwritten;  // in order, behind one that is unsynced
 
@@ -94,6 +97,7 @@ struct Host::Group {
         seat(state.gives_way() ? std::make_shared<Seat>() : nullptr),
         applier(executor) {}
 
+  bool has_unapplied() const { return next_unapplied < unapplied.size(); }
   /// Runs a slice of the batch's fiber. Says whether it has ended.
   bool resume_batch();
   void forget_unapplied() {

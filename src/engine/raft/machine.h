@@ -40,6 +40,7 @@ class Raft::Machine {
 
   // reads.cc
   Status read_index(uint64_t context);
+  bool read_by_lease();
   bool lease_valid() const;
 
   // snapshot.cc

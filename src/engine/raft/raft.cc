@@ -31,6 +31,7 @@ Result<LogIndex> Raft::propose_config_change(ConfigurationTarget target) {
   return machine_->propose_config_change(std::move(target));
 }
 Status Raft::read_index(uint64_t context) { return machine_->read_index(context); }
+bool Raft::read_by_lease() { return machine_->read_by_lease(); }
 Status Raft::transfer_leadership(NodeId to) { return machine_->transfer_leadership(to); }
 void Raft::campaign() { machine_->campaign(false); }
 void Raft::allow_election_among(Survivors survivors) { machine_->allow_election_among(std::move(survivors)); }

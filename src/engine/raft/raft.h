@@ -61,6 +61,8 @@ class Raft {
   /// Asks for a linearizable read point; the answer comes as a ReadState with this context. Followers ask their leader.
   /// not_leader: no leader is known. overloaded. Answers come in any order; every accepted context gets one.
   Status read_index(uint64_t context);
+  /// Whether the commit index is such a point now, because this leader has a lease. It counts as a read.
+  bool read_by_lease();
   /// Hands leadership to a voter (3.10) as soon as it has the whole log; gives up after election_ticks.
   /// not_leader, invalid_argument (not a voter).
   Status transfer_leadership(NodeId to);

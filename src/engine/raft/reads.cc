@@ -18,6 +18,12 @@ Status Raft::Machine::read_index(uint64_t context) {
   return {};
 }
 
+bool Raft::Machine::read_by_lease() {
+  if (!lease_valid()) return false;
+  idle_ticks_ = 0;
+  return true;
+}
+
 void Raft::Machine::on_read_index(const Message& m) {
   bool known = find_progress(m.from) != nullptr;
   if (!is_leader() || !known || pending_reads_.size() >= config_.max_pending_reads) {

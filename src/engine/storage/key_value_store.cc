@@ -298,6 +298,12 @@ uint64_t KeyValueStore::file_bytes() const {
   return rows + large_values;
 }
 
+uint64_t KeyValueStore::dead_blob_bytes() const {
+  uint64_t bytes = 0;
+  (void)engine_->database->GetIntProperty(rocksdb::DB::Properties::kLiveBlobFileGarbageSize, &bytes);
+  return bytes;
+}
+
 uint64_t KeyValueStore::file_bytes_between(BytesView from, BytesView to) const {
   if (from >= to) return 0;
   rocksdb::SizeApproximationOptions options;
@@ -311,8 +317,10 @@ uint64_t KeyValueStore::file_bytes_between(BytesView from, BytesView to) const {
 }
 
 bool KeyValueStore::should_flush() const {
-  return engine_->active_bytes > allowed_store_bytes(engine_->options.memtable_bytes) + engine_->lent_bytes;
+  return engine_->active_bytes > allowed_memtable_bytes() + engine_->lent_bytes;
 }
+
+uint64_t KeyValueStore::allowed_memtable_bytes() const { return allowed_store_bytes(engine_->options.memtable_bytes); }
 
 void KeyValueStore::lend(uint64_t bytes) { engine_->lent_bytes = std::min(bytes, engine_->options.memtable_bytes); }
 

@@ -161,9 +161,13 @@ class KeyValueStore {
   uint64_t approximate_memory() const;
   /// Bytes of its files of rows and of large values on the disk.
   uint64_t file_bytes() const;
-  /// Of these the bytes between two keys, about; large values and what is in no file yet do not count.
+  /// Of these the large values that were deleted or replaced, as far as compactions have noticed.
+  uint64_t dead_blob_bytes() const;
+  /// Of all files the bytes between two keys, about; large values and what is in no file yet do not count.
   uint64_t file_bytes_between(BytesView from, BytesView to) const;
   bool should_flush() const;
+  /// Options::memtable_bytes, or less while the node is short of memory.
+  uint64_t allowed_memtable_bytes() const;
   /// Memory that others leave to the memtable for now: both limits of Options::memtable_bytes rise by it, and by no
   /// more than memtable_bytes. The larger a memtable, the seldomer compaction writes the same rows again.
   void lend(uint64_t bytes);

@@ -28,10 +28,12 @@ class OrderedMap {
   /// All changes take effect, in their order, or none does.
   virtual Status apply(std::span<const Change> changes) = 0;
   /// Applies one change; without a value the key is removed. A map that keeps the value need not copy it.
-  virtual Status write(Bytes key, std::optional<Bytes> value) {
-    const Change change{.key = std::move(key), .value = std::move(value)};
+  virtual Status write(BytesView key, std::optional<Bytes> value) {
+    const Change change{.key = Bytes(key), .value = std::move(value)};
     return apply({&change, 1});
   }
+  /// As write(), for a key that the map does not have. If it is removed soon, it may never reach the disk.
+  virtual Status add(BytesView key, Bytes value) { return write(key, std::move(value)); }
 };
 
 class InMemoryMap : public OrderedMap {

@@ -68,12 +68,14 @@ class StagedMap : public OrderedMap {
     const size_t count = std::min(most, changes_.size());
     std::vector<Change> all;
     all.reserve(count + 1);
-    while (all.size() < count) {
-      auto change = changes_.extract(changes_.begin());
-      all.push_back({.key = std::move(change.key()), .value = std::move(change.mapped())});
-    }
-    latest_ = changes_.end();
+    while (all.size() < count) all.push_back(take_first_change());
     return all;
+  }
+  /// There must be one.
+  Change take_first_change() {
+    auto change = changes_.extract(changes_.begin());
+    latest_ = changes_.end();
+    return {.key = std::move(change.key()), .value = std::move(change.mapped())};
   }
   void drop_changes() {
     changes_.clear();

@@ -10,6 +10,7 @@ constexpr Duration deleted_pause_least = 20s, deleted_pause_most = 40s;
 constexpr int deleted_pause_per_compaction_time = 10;
 /// A compaction of a large store takes minutes, and a change in parts does not wait so long.
 constexpr Duration parts_patience = 3s;
+constexpr uint64_t dead_blob_memtables_least = 8;
 
 static DeletedRanges::BytesBetween bytes_between_in(const KeyValueStore& store) {
   return [&store](BytesView from, BytesView to) { return store.file_bytes_between(from, to); };
@@ -20,7 +21,7 @@ Task<Result<std::unique_ptr<StateStore>>> StateStore::open(Disk& disk, Executor&
   options.refuses = false;
   options.partitioned_filters = true;
   // Each read of a small record would also read a large value in its block, which the cache cannot hold.
-  options.blob_bytes_min = 128 << 10;
+  options.blob_bytes_min = blob_bytes_min;
   // The messages of a backlog have rising keys, so they pass deeper levels without being merged.
   options.first_level_bytes = 64 << 20;
   CO_TRY(auto store, co_await KeyValueStore::open(disk, std::move(options)));
@@ -34,11 +35,12 @@ void StateStore::apply(KeyValueStore::Batch& batch) {
   if (deleted_.has_many() && !std::exchange(tends_deleted_, true)) tasks_.spawn(compact_deleted());
 }
 
-bool StateStore::begin_parts() {
+bool StateStore::begin_parts(bool waits) {
   SuspendableWork* const work = thread_work.suspendable;
   if (work == nullptr) return false;
-  const Instant until = tasks_.executor().now() + parts_patience;
   const auto is_busy = [this] { return has_parts_ || writers_ > 0; };
+  if (!waits && is_busy()) return false;
+  const Instant until = tasks_.executor().now() + parts_patience;
   bool is_wanted = true;
   ++awaiting_parts_;
   while (is_wanted && is_busy()) is_wanted = tasks_.executor().now() < until && work->wait();
@@ -65,12 +67,14 @@ Task<Status> StateStore::synced() {
   co_return co_await async<void>([this](auto done) { sync(std::move(done)); });
 }
 
-Task<Status> StateStore::reclaim() { return reclaim({{.first = {}, .last = {}}}); }
+Task<Status> StateStore::reclaim() {
+  return reclaim({{.first = {}, .last = {}}}, KeyValueStore::LargeValues::rewritten);
+}
 
-Task<Status> StateStore::reclaim(std::vector<KeyValueStore::Range> ranges) {
+Task<Status> StateStore::reclaim(std::vector<KeyValueStore::Range> ranges, KeyValueStore::LargeValues large_values) {
   CO_TRY_STATUS(co_await synced());
   ranges = DeletedRanges::joined(std::move(ranges), bytes_between_in(*store_));
-  co_return co_await compact(std::move(ranges), KeyValueStore::LargeValues::rewritten);
+  co_return co_await compact(std::move(ranges), large_values);
 }
 
 /// In a task of its own, because a compaction goes on when its caller is cancelled.
@@ -104,6 +108,20 @@ Task<void> StateStore::compact_deleted() {
   tends_deleted_ = false;
 }
 
+/// One value that stays keeps its whole blob file. The store is written again when that frees twice what it costs.
+bool StateStore::has_many_dead_blobs() const {
+  const uint64_t dead_bytes = store_->dead_blob_bytes();
+  return dead_bytes >= dead_blob_memtables_least * store_->allowed_memtable_bytes() &&
+         3 * dead_bytes >= 2 * store_->file_bytes();
+}
+
+Task<void> StateStore::rewrite_blobs() {
+  // After an error the files stay, and a later flush tries again.
+  (void)co_await reclaim();
+  co_await sleep_for(deleted_pause_least);
+  rewrites_blobs_ = false;
+}
+
 void StateStore::start_flushing() {
   if (std::exchange(flushing_, true)) return;
   tasks_.spawn(flush());
@@ -121,6 +139,7 @@ Task<void> StateStore::flush() {
     if (flushed && store_->should_compact()) flushed = co_await store_->compact();
     --writers_;
     if (!flushed && !failure_) failure_ = flushed.error();
+    if (flushed && has_many_dead_blobs() && !std::exchange(rewrites_blobs_, true)) tasks_.spawn(rewrite_blobs());
     for (auto& done : waiting) done(flushed);
   } while (!waiting_.empty() || (store_->should_flush() && !failure_));
   flushing_ = false;

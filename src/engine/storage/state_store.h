@@ -12,6 +12,9 @@ namespace asterism {
 /// same time share a flush. Unflushed changes are replayed from the groups' logs. Used by one core.
 class StateStore {
  public:
+  /// A value of this size lies in a blob file, which no compaction writes again.
+  static constexpr size_t blob_bytes_min = 32 << 10;
+
   /// Errors: those of KeyValueStore::open.
   static Task<Result<std::unique_ptr<StateStore>>> open(Disk& disk, Executor& executor, KeyValueStore::Options options);
 
@@ -23,18 +26,22 @@ class StateStore {
   /// A batch removes this key. Ranges with many such keys are compacted within a minute, so that scans need not pass
   /// them.
   void note_removal(BytesView key) { deleted_.note(key); }
-  /// Frees the disk of all that was deleted before, by writing the rest again: of the whole store, or of ranges that do
-  /// not overlap. Errors: io, no_space.
+  /// Frees the disk of all that was deleted before, by writing the rest of the store again. Errors: io, no_space.
   Task<Status> reclaim();
-  Task<Status> reclaim(std::vector<KeyValueStore::Range> ranges);
+  /// The same for ranges that do not overlap. Where large values stay, a blob file goes only if all of its are deleted.
+  Task<Status> reclaim(std::vector<KeyValueStore::Range> ranges, KeyValueStore::LargeValues large_values);
   /// Flushes lag behind: callers that propose changes should wait.
   bool behind() const { return store_->should_flush() && flushing_ && !has_parts_; }
   /// How many flushes have begun.
   uint64_t flushes() const { return flushes_; }
 
+  /// Counts the memory of changes that groups hold until their checkpoints (engine/group/stored_map.h).
+  void count_held(int64_t bytes) { held_bytes_ += bytes; }
+  bool holds_too_much() const { return std::cmp_greater(held_bytes_, 2 * store_->allowed_memtable_bytes()); }
+
   /// Lets a fiber apply one change as several batches, and give way between them: no flush holds only some of those up
-  /// to end_parts(). It waits for a flush that runs. False: the change must be one batch.
-  bool begin_parts();
+  /// to end_parts(). `waits`: for a flush that runs. False: the change must be one batch.
+  bool begin_parts(bool waits);
   void end_parts();
 
   const std::optional<Error>& failure() const { return failure_ ? failure_ : store_->damage(); }
@@ -46,10 +53,13 @@ class StateStore {
   Task<Status> synced();
   Task<Status> compact(std::vector<KeyValueStore::Range> ranges, KeyValueStore::LargeValues large_values);
   Task<void> compact_deleted();
+  bool has_many_dead_blobs() const;
+  Task<void> rewrite_blobs();
 
   std::unique_ptr<KeyValueStore> store_;
   std::vector<Callback<void>> waiting_;
-  bool flushing_ = false, has_parts_ = false, tends_deleted_ = false;
+  bool flushing_ = false, has_parts_ = false, tends_deleted_ = false, rewrites_blobs_ = false;
+  int64_t held_bytes_ = 0;
   uint32_t awaiting_parts_ = 0;  // fibers in begin_parts()
   /// Flushes and compactions that run. Both write the memtable to a file, at a moment that is not known here.
   size_t writers_ = 0;

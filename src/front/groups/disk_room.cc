@@ -1,5 +1,7 @@
 #include "front/groups/disk_room.h"
 
+#include "engine/group/stored_map.h"
+
 namespace asterism {
 
 bool DiskRoom::is_lacking() const {
@@ -15,8 +17,8 @@ void DiskRoom::note_change() {
 }
 
 Task<void> DiskRoom::reclaim() {
-  // More deletions may follow, and compactions should take a small part of the time.
-  constexpr Duration least_pause = 2s;
+  // The store gets the deletions meanwhile, and compactions should take a small part of the time.
+  constexpr Duration least_pause = group::StoredMap::held_time_max;
   constexpr int pause_per_compaction_time = 5;
   co_await sleep_for(least_pause);
   while (std::exchange(has_changed_, false) && is_lacking()) {

@@ -93,9 +93,9 @@ Status CachedMap::apply(std::span<const Change> changes) {
   return {};
 }
 
-Status CachedMap::write(Bytes key, std::optional<Bytes> value) {
+Status CachedMap::write(BytesView key, std::optional<Bytes> value) {
   cache_.keep(owner_, key, value);
-  Status written = map_.write(std::move(key), std::move(value));
+  Status written = map_.write(key, std::move(value));
   if (!written) forget();
   return written;
 }

@@ -60,7 +60,7 @@ class CachedMap final : public OrderedMap {
   Result<std::optional<Bytes>> get(BytesView key) const override;
   Status scan(BytesView from, BytesView to, const Visit& visit) const override { return map_.scan(from, to, visit); }
   Status apply(std::span<const Change> changes) override;
-  Status write(Bytes key, std::optional<Bytes> value) override;
+  Status write(BytesView key, std::optional<Bytes> value) override;
   void forget() { owner_ = cache_.new_owner(); }
 
  private:

@@ -328,13 +328,15 @@ Task<Result<Bytes>> ReplicatedChain::answer_as_leader(Bytes bytes) {
     CO_TRY(const News known, decode_record<News>(question.parameters));
     co_return co_await wait_for_news(replica, known);
   }
-  Result<Attempt> answered = co_await answer_question(
-      {std::move(question.method), std::move(question.parameters), question.now_ms / 1000}, replica->map(),
-      [this, replica]() -> std::unique_ptr<FrozenMap> {
-        if (replica->map().is_partly_written()) return nullptr;
-        return std::make_unique<group::FrozenMap>(context_.member.state(), group_.id(), replica->map());
-      });
+  Result<Attempt> answered =
+      co_await answer_question({std::move(question.method), std::move(question.parameters), question.now_ms / 1000},
+                               replica->map(), [this, replica] { return freeze(replica); });
   co_return encode_attempt(std::move(answered));
+}
+
+Task<std::unique_ptr<FrozenMap>> ReplicatedChain::freeze(std::shared_ptr<Replica> replica) {
+  co_await context_.member.local_groups.between_entries(group_.id());
+  co_return std::make_unique<group::FrozenMap>(context_.member.state(), group_.id(), *replica->stored_map());
 }
 
 Task<Result<Bytes>> ReplicatedChain::wait_for_news(std::shared_ptr<Replica> replica, News known) {

@@ -52,6 +52,7 @@ class ReplicatedChain final : public ServedChain {
 
   // On the leader.
   Task<Result<Bytes>> answer_as_leader(Bytes bytes);
+  Task<std::unique_ptr<FrozenMap>> freeze(std::shared_ptr<Replica> replica);
   Task<Result<Bytes>> wait_for_news(std::shared_ptr<Replica> replica, News known);
   void changed(Replica& replica);
   Task<void> mine_at_intervals();

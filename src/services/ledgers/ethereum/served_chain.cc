@@ -240,8 +240,7 @@ std::shared_ptr<ServedChain::View> ServedChain::take_view(uint64_t question, con
 }
 
 /// Long ones run in threads that also serve files: contracts do not hold up the core.
-Task<Result<Attempt>> ServedChain::answer_question(Question question, const OrderedMap& map,
-                                                   std::function<std::unique_ptr<FrozenMap>()> freeze) {
+Task<Result<Attempt>> ServedChain::answer_question(Question question, const OrderedMap& map, Freeze freeze) {
   const QueryMethod* method = find_query(question.method);
   if (method == nullptr || method->is_quick_with(question.parameters)) {
     std::vector<std::string> printed;
@@ -268,8 +267,7 @@ Task<Result<Attempt>> ServedChain::answer_question(Question question, const Orde
   };
   const auto work = std::make_shared<Work>(Work{std::move(question), take_view(number, map)});
   if (work->view == nullptr) {
-    std::unique_ptr<FrozenMap> frozen = freeze();
-    if (frozen == nullptr) co_return fail(too_many_calls());
+    std::unique_ptr<FrozenMap> frozen = co_await freeze();
     work->view = std::make_shared<View>(&map, questions_, std::move(frozen));
   }
   CO_TRY_STATUS(co_await run_blocking(disk_, [work] {

@@ -53,10 +53,9 @@ class ServedChain {
     Bytes parameters;  // JSON
     uint64_t now_s;
   };
-  /// Of what the map holds, or of what `freeze` gives where that takes longer. If that is null, the question is
-  /// refused as `overloaded`.
-  Task<Result<Attempt>> answer_question(Question question, const OrderedMap& map,
-                                        std::function<std::unique_ptr<FrozenMap>()> freeze);
+  /// Of what the map holds, or of what `freeze` gives where that takes longer.
+  using Freeze = std::function<Task<std::unique_ptr<FrozenMap>>()>;
+  Task<Result<Attempt>> answer_question(Question question, const OrderedMap& map, Freeze freeze);
   /// The members of the response to a method of query.h. `parameters`: JSON.
   virtual Task<Result<Bytes>> ask(std::string method, Bytes parameters) = 0;
   /// The command's outcome.

@@ -97,13 +97,18 @@ Task<void> Caretaker::reclaim_disk() {
   }
 }
 
-/// Large values of several services share files, which go only when the whole store is written again.
+/// A blob file goes with its last value. One that still has some is written again only if that frees much, and one with
+/// values of other services only with the whole store.
 Task<Status> Caretaker::reclaim() {
-  if (groups_.lacks_disk()) return member_.state().reclaim();
+  co_await sleep_for(group::StoredMap::held_time_max);
+  StateStore& store = member_.state();
+  if (groups_.lacks_disk()) co_return co_await store.reclaim();
   std::vector<KeyValueStore::Range> ranges;
   // Also of replicas that have moved away.
   for (const uint32_t group : groups_.known()) ranges.push_back(group::StoredMap::range_of(groups_.id(group)));
-  return member_.state().reclaim(std::move(ranges));
+  CO_TRY_STATUS(co_await store.reclaim(ranges, KeyValueStore::LargeValues::stay));
+  if (store.map().dead_blob_bytes() <= 2 * groups_.backlog_bytes()) co_return Status();
+  co_return co_await store.reclaim(std::move(ranges), KeyValueStore::LargeValues::rewritten);
 }
 
 bool Caretaker::has_errands(uint32_t group) const {

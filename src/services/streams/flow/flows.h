@@ -19,7 +19,7 @@ inline constexpr RpcMethod flow_groups_rpc = 1000, flow_leader_rpc = 1001;
 
 /// A flow's map at one version. One thread at a time may read it.
 struct FlowSnapshot {
-  FlowSnapshot(const StateStore& store, ShardId group, const group::StoredMap& stored, uint64_t at_version)
+  FlowSnapshot(const StateStore& store, ShardId group, group::StoredMap& stored, uint64_t at_version)
       : frozen(store, group, stored), version(at_version) {}
 
   group::FrozenMap frozen;  // its status() tells whether all reads have succeeded

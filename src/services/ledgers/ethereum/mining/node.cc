@@ -121,7 +121,7 @@ Task<Result<ServedChain::News>> Node::news_since(News known) {
 Task<Result<Bytes>> Node::ask(std::string method, Bytes parameters) {
   CO_TRY_STATUS(co_await open());
   CO_TRY(Attempt answered, co_await answer_question({std::move(method), std::move(parameters), chain_->now_s()},
-                                                    node_.map(), [this] { return node_.map().freeze(); }));
+                                                    node_.map(), [this] { return finished(node_.map().freeze()); }));
   co_return std::get<Bytes>(std::move(answered));  // a mined chain has no source chain
 }
 
