@@ -199,11 +199,12 @@ Task<Status> WriteAheadLog::write_batch(Batch& batch) {
   encode_mark(batch.bytes.data(), log_id_, batch.base, durable_);
   const uint64_t batch_bytes = batch.bytes.size();
   counters_.bytes += batch_bytes;
-  latest_batch_bytes_ = batch_bytes;
+  const uint64_t bytes_before = std::exchange(latest_batch_bytes_, batch_bytes);
   ++counters_.batches;
   if (!batch.synced) co_return co_await asterism::append(*file_, std::move(batch.bytes));
   auto written = append_synced(*file_, std::move(batch.bytes));
-  reserve_ahead(batch_bytes);
+  // A small batch among large ones would have their bytes written twice.
+  reserve_ahead(std::max(batch_bytes, bytes_before));
   CO_TRY_STATUS(co_await written);
   ++counters_.syncs;
   co_return Status();
