@@ -17,30 +17,44 @@ Task<Result<ShardId>> Caller::find_group(uint32_t number, Instant deadline) {
   co_return fail(ErrorCode::timeout, "group {} has no leader that answers: {}", number, reason);
 }
 
-Task<Result<Bytes>> Caller::call_in_turn(NodeId node, BytesView request, Instant deadline) {
+Task<Result<Bytes>> Caller::call_in_turn(NodeId node, const Encoded& request, Instant deadline) {
   Semaphore& turns = turns_.try_emplace(node, calls_max).first->second;
   const Semaphore::Permit turn = co_await turns.acquire();
-  if (request.size() > large_message_bytes) co_await long_turn();
-  co_return co_await member_.rpc.call(node, method_, Bytes(request), deadline);
+  if (request.is_large) co_await long_turn();
+  co_return co_await member_.rpc.call(node, method_, request.encode(), deadline);
+}
+
+Task<Result<Bytes>> Caller::call_leader(const Encoded& request, Instant deadline) {
+  const Executor& executor = member_.ports.executor;
+  CO_TRY(const ShardId id, co_await find_group(request.group, deadline));
+  GroupClient& client = member_.group_client();
+  const auto attempt = [&](NodeId node) {
+    if (!request.is_held) return client.while_it_leads(id, node, call_in_turn(node, request, deadline), deadline);
+    const Instant until = std::min(deadline, executor.now() + GroupClient::attempt_limit);
+    return member_.rpc.call(node, method_, request.encode(), until);
+  };
+  CO_TRY(Bytes answer, co_await client.call_leader(id, std::ref(attempt), deadline));
+  if (answer.size() > large_message_bytes) co_await long_turn();
+  co_return answer;
 }
 
 Task<Result<Reply>> Caller::call(Request request, Instant deadline) {
-  const Executor& executor = member_.ports.executor;
-  CO_TRY(const ShardId id, co_await find_group(request.group(), deadline));
-  const bool is_held = request.kind_case() == Request::kChangesAfter;
-  const Bytes payload = std::exchange(request, {}).SerializeAsString();
-  GroupClient& client = member_.group_client();
-  const auto attempt = [&](NodeId node) {
-    if (!is_held) return client.while_it_leads(id, node, call_in_turn(node, payload, deadline), deadline);
-    return member_.rpc.call(node, method_, payload, std::min(deadline, executor.now() + GroupClient::attempt_limit));
-  };
-  CO_TRY(Bytes answer, co_await client.call_leader(id, std::ref(attempt), deadline));
-  const bool is_large = answer.size() > large_message_bytes;
-  if (is_large) co_await long_turn();
+  const Encoded encoded{.group = request.group(),
+                        .encode = [&request] { return serialized(request); },
+                        .is_large = request.ByteSizeLong() > large_message_bytes,
+                        .is_held = request.kind_case() == Request::kChangesAfter};
+  CO_TRY(const Bytes answer, co_await call_leader(encoded, deadline));
   Reply reply;
-  CO_TRY_STATUS(parse(std::exchange(answer, {}), reply));
-  if (is_large) co_await long_turn();
+  CO_TRY_STATUS(parse(answer, reply));
   co_return reply;
+}
+
+Task<Result<Outcomes>> Caller::call(Encoded request, Instant deadline) {
+  CO_TRY(Bytes answer, co_await call_leader(request, deadline));
+  const bool is_large = answer.size() > large_message_bytes;
+  Result<Outcomes> outcomes = Outcomes::in(std::exchange(answer, {}));
+  if (is_large) co_await long_turn();
+  co_return outcomes;
 }
 
 }  // namespace asterism::group_set

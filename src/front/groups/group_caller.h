@@ -23,9 +23,20 @@ class Caller {
   /// DirectorySection); timeout: it may or may not have been served.
   Task<Result<Reply>> call(Request request, Instant deadline);
 
+  /// A Request, which is encoded anew for each attempt, so that no copy has to be kept.
+  struct Encoded {
+    uint32_t group = 0;
+    std::function<Bytes()> encode;
+    bool is_large = false;  // see large_message_bytes
+    bool is_held = false;   // it asks for changes
+  };
+  /// As call(), for a batch or a question.
+  Task<Result<Outcomes>> call(Encoded request, Instant deadline);
+
  private:
   Task<Result<ShardId>> find_group(uint32_t number, Instant deadline);
-  Task<Result<Bytes>> call_in_turn(NodeId node, BytesView request, Instant deadline);
+  Task<Result<Bytes>> call_in_turn(NodeId node, const Encoded& request, Instant deadline);
+  Task<Result<Bytes>> call_leader(const Encoded& request, Instant deadline);
 
   Member& member_;
   DirectorySection& directory_;

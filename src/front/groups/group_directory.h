@@ -19,6 +19,8 @@ class DirectorySection final : public MetadataSection {
   /// layout is stored), and those of MetadataService::propose.
   Task<Result<ShardId>> find_or_create(uint32_t number, Instant deadline);
 
+  /// Whether this program divides keys among groups as they are stored.
+  bool has_own_layout() const { return check_layout(own_layout_).has_value(); }
   /// Of the set, as stored. Valid once a group exists.
   uint32_t stored_groups() const { return stored_layout_.groups(); }
 

@@ -9,7 +9,6 @@ constexpr Duration errand_again_after = 100ms, store_poll = 10ms;
 constexpr Duration errand_limit = 2 * GroupClient::attempt_limit;
 /// A step of the wall clock delays a timer by this at most.
 constexpr Duration timer_sleep_max = 10s;
-constexpr size_t stamp_bytes_max = 16;
 
 static Bytes with_room(BytesView bytes, size_t room) {
   Bytes copy;
@@ -18,14 +17,16 @@ static Bytes with_room(BytesView bytes, size_t room) {
   return copy;
 }
 
-Task<Result<Bytes>> commit_entry(Member& member, ShardId group, Bytes entry, Instant deadline) {
+Task<Result<Bytes>> commit_entry(Member& member, ShardId group, Bytes bytes, size_t offset, Instant deadline) {
+  const bool is_large = bytes.size() > large_message_bytes;
+  if (is_large) co_await long_turn();
   // The log keeps the entry in memory, and appending the stamp would double its capacity.
-  const bool is_large = entry.size() > large_message_bytes;
-  if (is_large) co_await long_turn();
-  entry = with_room(entry, stamp_bytes_max);
-  if (is_large) co_await long_turn();
+  if (bytes.capacity() < bytes.size() + joined_bytes_max) {
+    bytes = with_room(bytes, joined_bytes_max);
+    if (is_large) co_await long_turn();
+  }
   // A refused entry would be sent again, over links that may be the reason for the refusal.
-  while (member.local_groups.must_wait(group, entry.size())) {
+  while (member.local_groups.must_wait(group, bytes.size())) {
     if (member.ports.executor.now() >= deadline)
       co_return fail(ErrorCode::overloaded, "the state store or the other replicas lag behind");
     co_await sleep_for(store_poll);
@@ -33,8 +34,10 @@ Task<Result<Bytes>> commit_entry(Member& member, ShardId group, Bytes entry, Ins
   Entry stamp;
   stamp.set_time_us(member.ports.clock.wall_now().us);
   if (member.cluster.level() >= stamped_entries_feature_level) stamp.set_level(member.cluster.level());
-  stamp.AppendToString(&entry);  // joined messages parse as one
-  CO_TRY(auto committed, co_await member.local_groups.propose(group, std::move(entry)));
+  stamp.AppendToString(&bytes);  // joined messages parse as one
+  OneShot<group::Committed> proposal;
+  CO_TRY_STATUS(member.local_groups.propose(group, Buffer(std::move(bytes)).slice(offset), proposal.sender()));
+  CO_TRY(auto committed, co_await proposal.receive());
   // Other replicas have other outcomes if a read has failed here.
   if (const auto& failure = member.state().failure()) co_return fail(*failure);
   co_return std::move(committed.outcome);
@@ -48,7 +51,7 @@ Errands::Errands(Member& member, Caller& caller, GroupMachine& machine)
 
 Task<Status> Errands::commit(const Entry& entry) {
   const Instant deadline = member_.ports.executor.now() + errand_limit;
-  CO_TRY_STATUS(co_await commit_entry(member_, id_, entry.SerializeAsString(), deadline));
+  CO_TRY_STATUS(co_await commit_entry(member_, id_, entry.SerializeAsString(), 0, deadline));
   co_return Status{};
 }
 

@@ -6,9 +6,9 @@
 
 namespace asterism::group_set {
 
-/// Proposes a serialized Entry with this node's time and level, and returns its Reply without the index. Errors: those
-/// of group::LocalGroups::propose and of the machine.
-Task<Result<Bytes>> commit_entry(Member& member, ShardId group, Bytes entry, Instant deadline);
+/// Proposes the Entry that the bytes have from `offset` on, with this node's time and level, and returns its Reply
+/// without the index. Errors: those of group::LocalGroups::propose and of the machine.
+Task<Result<Bytes>> commit_entry(Member& member, ShardId group, Bytes bytes, size_t offset, Instant deadline);
 
 /// Every replica has one. While a timer is due or a command is in the outbox, a follower checks repeatedly whether it
 /// has become the leader. Otherwise it sleeps. Used by one core.

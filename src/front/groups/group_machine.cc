@@ -26,22 +26,21 @@ Status GroupMachine::restore(BytesView) {
 /// The outcome is a Reply without its index.
 Result<Bytes> GroupMachine::apply(const group::Entry& entry) {
   if (entry.bytes().size() > much_memory_bytes) claim_much_memory();
-  group_set::Entry parsed;
-  TRY_STATUS(group_set::parse(entry.bytes(), parsed));
-  spend_work(work_of_copy(entry.bytes().size()));
+  TRY(const auto parsed, group_set::EntryView::in(entry.bytes()));
   applying_ = {.index = entry.index.value,
-               .time = {parsed.time_us()},
-               .level = std::max(parsed.level(), stamped_entries_feature_level - 1),
-               .is_delivery = parsed.has_delivery()};
+               .time = {parsed.other.time_us()},
+               .level = std::max(parsed.other.level(), stamped_entries_feature_level - 1),
+               .is_delivery = parsed.other.has_delivery()};
   Result<Bytes> reply = apply_parsed(parsed);
+  if (Status ended = end_entry(); !ended) reply = fail(ended.error());
   applying_.reset();
   return reply;
 }
 
-Result<Bytes> GroupMachine::apply_parsed(const group_set::Entry& entry) {
+Result<Bytes> GroupMachine::apply_parsed(const group_set::EntryView& parsed) {
+  if (parsed.batch) return apply_batch(*parsed.batch);
+  const group_set::Entry& entry = parsed.other;
   switch (entry.kind_case()) {
-    case group_set::Entry::kBatch:
-      return apply_batch(entry.batch());
     case group_set::Entry::kDelivery:
       return apply_delivery(entry.delivery());
     case group_set::Entry::kReceipt:
@@ -50,15 +49,15 @@ Result<Bytes> GroupMachine::apply_parsed(const group_set::Entry& entry) {
     case group_set::Entry::kTick:
       TRY_STATUS(run_due_timers());
       return Bytes();
+    case group_set::Entry::kBatch:
     case group_set::Entry::KIND_NOT_SET:
       break;
   }
   return fail(ErrorCode::unsupported, "an entry of an unknown kind");
 }
 
-Result<Bytes> GroupMachine::apply_batch(const group_set::Batch& batch) {
-  const group_set::BatchId id{.session = batch.session(), .sequence = batch.sequence(), .since = batch.since()};
-  TRY(auto outcomes, sessions_.apply_once(id, applying_->index, [&] { return take_all(batch); }));
+Result<Bytes> GroupMachine::apply_batch(const group_set::BatchView& batch) {
+  TRY(auto outcomes, sessions_.apply_once(batch.id, applying_->index, [&] { return take_all(batch); }));
   if (outcomes) return std::move(*outcomes);
   group_set::Reply refusal;
   refusal.set_expired(true);
@@ -66,21 +65,21 @@ Result<Bytes> GroupMachine::apply_batch(const group_set::Batch& batch) {
 }
 
 /// Stops where the outcomes have become large. The session sends the other commands again in its next batch.
-Bytes GroupMachine::take_all(const group_set::Batch& batch) {
-  group_set::Reply reply;
+Bytes GroupMachine::take_all(const group_set::BatchView& batch) {
+  Bytes reply;
   size_t bytes = 0;
-  for (const Bytes& command : batch.commands()) {
+  for (const BytesView command : batch.commands) {
     Result<Bytes> outcome = take(command);
     if (outcome)
       if (Status fits = group_set::check_size("the command took effect, but its outcome", *outcome); !fits)
         outcome = fail(fits.error());
     const size_t outcome_bytes = outcome ? outcome->size() : outcome.error().message.size();
     bytes += outcome_bytes;
-    group_set::add_outcome(reply, std::move(outcome));
+    group_set::append_outcome(reply, outcome);
     const bool is_stopped = !spend_work(1 + work_of_copy(outcome_bytes));
     if (bytes >= group_set::entry_bytes_wanted || applying_->ends_batch || is_stopped) break;
   }
-  return reply.SerializeAsString();
+  return reply;
 }
 
 Result<Bytes> GroupMachine::apply_delivery(const group_set::Delivery& delivery) {

@@ -16,8 +16,8 @@
 namespace asterism {
 
 namespace group_set {
-class Batch;
-class Entry;
+struct BatchView;
+struct EntryView;
 class Errands;
 class Server;
 }  // namespace group_set
@@ -58,6 +58,8 @@ class GroupMachine : public group::StateMachine {
   virtual Result<std::optional<Bytes>> answer(BytesView question) const = 0;
   /// The map is another one: whatever is kept of it in memory must be read anew. Errors: corrupt, io.
   virtual Status load() { return {}; }
+  /// Called behind the commands of each entry, to write once what several of them have changed. Errors: corrupt, io.
+  virtual Status end_entry() { return {}; }
 
   // For take() alone. Errors of all: corrupt, io.
 
@@ -96,9 +98,9 @@ class GroupMachine : public group::StateMachine {
     bool ends_batch = false;
   };
 
-  Result<Bytes> apply_parsed(const group_set::Entry& entry);
-  Result<Bytes> apply_batch(const group_set::Batch& batch);
-  Bytes take_all(const group_set::Batch& batch);
+  Result<Bytes> apply_parsed(const group_set::EntryView& entry);
+  Result<Bytes> apply_batch(const group_set::BatchView& batch);
+  Bytes take_all(const group_set::BatchView& batch);
   Result<Bytes> apply_delivery(const group_set::Delivery& delivery);
   Status run_due_timers();
   void log_dropped(std::string_view command, const Error& error);

@@ -64,15 +64,18 @@ Result<std::shared_ptr<GroupMachine>> Server::led(uint32_t number) const {
 }
 
 Task<Result<Bytes>> Server::serve(RpcRequest call) {
+  if (const std::optional<EntryRequest> entry = entry_request_in(call.payload))
+    co_return co_await serve_entry(*entry, std::move(call.payload), call.deadline);
   if (call.payload.size() > large_message_bytes) co_await long_turn();
   Request request;
   CO_TRY_STATUS(parse(std::exchange(call.payload, {}), request));
   switch (request.kind_case()) {
     case Request::kEntry:
-      co_return co_await serve_entry(request.group(), std::move(*request.mutable_entry()), call.deadline);
+      co_return co_await serve_entry({.group = request.group()}, std::move(*request.mutable_entry()), call.deadline);
     case Request::kQuestion:
+      co_return co_await serve_question(request);
     case Request::kPosition:
-      co_return co_await serve_read(request);
+      co_return co_await serve_position(request);
     case Request::kChangesAfter:
       co_return co_await serve_changes(request.group(), request.changes_after());
     case Request::KIND_NOT_SET:
@@ -81,17 +84,53 @@ Task<Result<Bytes>> Server::serve(RpcRequest call) {
   co_return fail(ErrorCode::unsupported, "a request of an unknown kind");
 }
 
-Task<Result<Bytes>> Server::serve_entry(uint32_t number, Bytes entry, Instant deadline) {
-  CO_TRY(const auto leader, led(number));
-  CO_TRY(Bytes reply, co_await commit_entry(member_, leader->context_.id, std::move(entry), deadline));
-  Reply position;
-  position.set_index(leader->stored_.applied().value);
-  if (reply.size() > large_message_bytes) co_await long_turn();
-  position.AppendToString(&reply);
+static void append_index(Bytes& reply, uint64_t index) {
+  append_fields(reply, [index](auto& out) { out.varint(Reply::kIndexFieldNumber, index); });
+}
+
+Task<Result<Bytes>> Server::serve_entry(EntryRequest request, Bytes bytes, Instant deadline) {
+  CO_TRY(const auto leader, led(request.group));
+  const ShardId id = leader->context_.id;
+  CO_TRY(Bytes reply, co_await commit_entry(member_, id, std::move(bytes), request.entry_offset, deadline));
+  append_index(reply, leader->stored_.applied().value);
   co_return reply;
 }
 
-Task<Result<Bytes>> Server::serve_read(const Request& request) {
+Task<Status> Server::read(uint32_t number, const GroupSet::Reader& reader, bool yields) {
+  CO_TRY(const auto leader, led(number));
+  const ShardId id = leader->context_.id;
+  if (yields || !member_.local_groups.is_current(id)) {
+    CO_TRY_STATUS(co_await member_.local_groups.read_barrier(id));
+    if (machine(number) != leader) co_return fail(ErrorCode::not_leader, "its replica has ended");
+  }
+  co_return co_await member_.local_groups.read(id, [&] { reader(*leader); });
+}
+
+Task<Result<Server::Answer>> Server::ask(uint32_t number, BytesView question) {
+  Answer answer;
+  const auto take_answer = [&](const GroupMachine& leader) {
+    answer = {.index = leader.stored_.applied().value, .value = leader.answer(question)};
+  };
+  CO_TRY_STATUS(co_await read(number, std::ref(take_answer), true));
+  if (!answer.value || !*answer.value) co_return answer;
+  const Bytes& bytes = **answer.value;
+  if (bytes.size() > large_message_bytes) co_await long_turn();
+  if (Status fits = check_size("the answer", bytes); !fits) answer.value = fail(fits.error());
+  co_return answer;
+}
+
+Task<Result<Bytes>> Server::serve_question(const Request& request) {
+  CO_TRY(Answer answer, co_await ask(request.group(), request.question()));
+  Bytes reply;
+  if (!answer.value)
+    append_outcome(reply, fail(answer.value.error()));
+  else if (*answer.value)
+    append_outcome(reply, std::move(**answer.value));
+  append_index(reply, answer.index);
+  co_return reply;
+}
+
+Task<Result<Bytes>> Server::serve_position(const Request& request) {
   CO_TRY(auto leader, led(request.group()));
   CO_TRY_STATUS(co_await member_.local_groups.read_barrier(leader->context_.id));
   if (machine(request.group()) != leader) co_return fail(ErrorCode::not_leader, "its replica has ended");
@@ -103,21 +142,6 @@ Task<Result<Bytes>> Server::serve_read(const Request& request) {
     CO_TRY_STATUS(co_await member_.local_groups.read(leader->context_.id, std::ref(list)));
     CO_TRY_STATUS(listed);
   }
-  if (request.kind_case() == Request::kPosition) co_return reply.SerializeAsString();
-  Result<std::optional<Bytes>> answer;
-  const auto read = [&] {
-    reply.set_index(leader->stored_.applied().value);
-    answer = leader->answer(request.question());
-  };
-  CO_TRY_STATUS(co_await member_.local_groups.read(leader->context_.id, std::ref(read)));
-  if (answer && *answer) {
-    if ((*answer)->size() > large_message_bytes) co_await long_turn();
-    if (Status fits = check_size("the answer", **answer); !fits) answer = fail(fits.error());
-  }
-  if (!answer)
-    add_outcome(reply, fail(answer.error()));
-  else if (*answer)
-    add_outcome(reply, std::move(**answer));
   co_return reply.SerializeAsString();
 }
 

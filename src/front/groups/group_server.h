@@ -12,6 +12,11 @@ class Server {
   static constexpr Duration changes_hold = 2s;
   static_assert(changes_hold < GroupClient::attempt_limit);
 
+  struct Answer {
+    uint64_t index = 0;
+    Result<std::optional<Bytes>> value{};
+  };
+
   /// Registers its machines and its RPC handler. All must outlive it.
   Server(Member& member, const GroupSet::Options& options, const DirectorySection& directory, Caller& caller,
          GroupSet::MakeMachine make);
@@ -19,6 +24,11 @@ class Server {
   /// Null where this node has no replica of the group.
   std::shared_ptr<GroupMachine> machine(uint32_t number) const;
   bool is_leader(uint32_t number) const { return led(number).has_value(); }
+
+  /// See GroupSet::read_here(). `yields`: even if nothing has to be waited for.
+  Task<Status> read(uint32_t number, const GroupSet::Reader& reader, bool yields);
+  /// The same for a question. Returns the machine's answer, or its error.
+  Task<Result<Answer>> ask(uint32_t number, BytesView question);
 
  private:
   struct Replica {
@@ -31,8 +41,9 @@ class Server {
   Task<void> make_folder();
   Result<std::shared_ptr<GroupMachine>> led(uint32_t number) const;
   Task<Result<Bytes>> serve(RpcRequest call);
-  Task<Result<Bytes>> serve_entry(uint32_t number, Bytes entry, Instant deadline);
-  Task<Result<Bytes>> serve_read(const Request& request);
+  Task<Result<Bytes>> serve_entry(EntryRequest request, Bytes bytes, Instant deadline);
+  Task<Result<Bytes>> serve_position(const Request& request);
+  Task<Result<Bytes>> serve_question(const Request& request);
   Task<Result<Bytes>> serve_changes(uint32_t number, uint64_t after);
   Reply changes_of(const GroupMachine& machine, uint64_t after) const;
 

@@ -11,14 +11,13 @@ Task<void> ClientSession::run() {
   while (!waiting_.empty()) {
     std::vector<Command> commands = next_batch();
     if (commands.empty()) continue;
-    Result<Reply> reply = co_await send(commands);
+    Result<Outcomes> reply = co_await send(commands);
     if (!reply) {
       for (Command& command : commands) command.outcome.send(fail(reply.error()));
       continue;
     }
-    const auto applied = static_cast<size_t>(reply->outcomes_size());
-    for (size_t i = 0; i < applied; ++i)
-      commands[i].outcome.send(take_outcome(*reply->mutable_outcomes(static_cast<int>(i))));
+    const size_t applied = reply->values.size();
+    for (size_t i = 0; i < applied; ++i) commands[i].outcome.send(std::move(reply->values[i]));
     for (; commands.size() > applied; commands.pop_back()) waiting_.push_front(std::move(commands.back()));
     commands.clear();
     co_await yield_now();  // callers that have their outcomes may add to the next batch
@@ -27,58 +26,49 @@ Task<void> ClientSession::run() {
 
 std::vector<ClientSession::Command> ClientSession::next_batch() {
   std::vector<Command> commands;
+  commands.reserve(std::min(waiting_.size(), entry_commands_max));
+  const Instant now = executor_.now();
   size_t bytes = 0;
   while (!waiting_.empty() && commands.size() < entry_commands_max && bytes < entry_bytes_wanted) {
-    Command command = std::move(waiting_.front());
-    waiting_.pop_front();
-    if (command.deadline <= executor_.now())
+    Command& command = waiting_.front();
+    if (command.deadline <= now)
       command.outcome.send(fail(ErrorCode::timeout, "the deadline passed before the command was sent"));
-    if (!command.outcome) continue;
-    bytes += command.bytes.size();
-    commands.push_back(std::move(command));
+    if (command.outcome) bytes += commands.emplace_back(std::move(command)).bytes.size();
+    waiting_.pop_front();
   }
   return commands;
 }
 
 /// Tries until the last of the commands' deadlines. A batch that is given up cannot take effect after the next one,
 /// whose sequence number is higher.
-Task<Result<Reply>> ClientSession::send(std::vector<Command>& commands) {
+Task<Result<Outcomes>> ClientSession::send(const std::vector<Command>& commands) {
   const Instant deadline = std::ranges::max_element(commands, {}, &Command::deadline)->deadline;
   if (!heard_at_ || executor_.now() - *heard_at_ > index_lifetime) {
     Request position;
+    position.set_group(group_);
     position.mutable_position();
-    CO_TRY_STATUS(co_await call(std::move(position), deadline));
+    CO_TRY(const Reply reply, co_await caller_.call(std::move(position), deadline));
+    note_index(reply.index());
   }
-  const bool is_large = commands.back().bytes.size() > large_message_bytes;
-  if (is_large) co_await long_turn();
-  Request request;
-  {
-    Entry entry;
-    Batch& batch = *entry.mutable_batch();
-    batch.set_session(id_);
-    batch.set_sequence(++sequence_);
-    batch.set_since(index_);
-    // The first command is always applied, so only the others can be needed again.
-    batch.add_commands(std::move(commands.front().bytes));
-    for (const Command& command : std::span(commands).subspan(1)) batch.add_commands(command.bytes);
-    request.set_entry(entry.SerializeAsString());
-  }
-  if (is_large) co_await long_turn();
-  CO_TRY(Reply reply, co_await call(std::move(request), deadline));
-  if (reply.expired())
+  BatchView batch{.id = {.session = id_, .sequence = ++sequence_, .since = index_}};
+  batch.commands.reserve(commands.size());
+  for (const Command& command : commands) batch.commands.push_back(command.bytes);
+  Caller::Encoded request{.group = group_,
+                          .encode = [&] { return encode_request(group_, batch); },
+                          .is_large = commands.back().bytes.size() > large_message_bytes};
+  CO_TRY(Outcomes reply, co_await caller_.call(std::move(request), deadline));
+  note_index(reply.index);
+  if (reply.has_expired)
     co_return fail(ErrorCode::timeout, "the outcome of the command is unknown: its session with group {} has expired",
                    group_);
-  if (reply.outcomes().empty() || std::cmp_greater(reply.outcomes_size(), commands.size()))
-    co_return fail(ErrorCode::corrupt, "{} outcomes for {} commands", reply.outcomes_size(), commands.size());
+  if (reply.values.empty() || reply.values.size() > commands.size())
+    co_return fail(ErrorCode::corrupt, "{} outcomes for {} commands", reply.values.size(), commands.size());
   co_return reply;
 }
 
-Task<Result<Reply>> ClientSession::call(Request request, Instant deadline) {
-  request.set_group(group_);
-  CO_TRY(Reply reply, co_await caller_.call(std::move(request), deadline));
-  index_ = reply.index();
+void ClientSession::note_index(uint64_t index) {
+  index_ = index;
   heard_at_ = executor_.now();
-  co_return reply;
 }
 
 }  // namespace asterism::group_set

@@ -29,8 +29,8 @@ class ClientSession {
  private:
   Task<void> run();
   std::vector<Command> next_batch();
-  Task<Result<Reply>> send(std::vector<Command>& commands);
-  Task<Result<Reply>> call(Request request, Instant deadline);
+  Task<Result<Outcomes>> send(const std::vector<Command>& commands);
+  void note_index(uint64_t index);
 
   Executor& executor_;
   Caller& caller_;

@@ -28,6 +28,7 @@ struct GroupSet::Parts {
     if (const auto found = sessions.find(group); found != sessions.end()) return found->second;
     return sessions.try_emplace(group, member.ports.executor, caller, group, member.ports.random.next()).first->second;
   }
+  bool answers_here(uint32_t group) const { return server.is_leader(group) && directory.has_own_layout(); }
   group_set::Watch& watch(uint32_t group) {
     return watches.try_emplace(group, member.ports.executor, caller, group).first->second;
   }
@@ -80,12 +81,25 @@ Task<Result<Bytes>> GroupSet::propose(uint32_t group, Bytes command, Instant dea
 
 Task<Result<std::optional<Bytes>>> GroupSet::query(uint32_t group, Bytes question, Instant deadline) {
   CO_TRY_STATUS(check(group, "a question", question));
-  group_set::Request request;
-  request.set_group(group);
-  request.set_question(std::move(question));
-  CO_TRY(group_set::Reply reply, co_await parts_->caller.call(std::move(request), deadline));
-  if (reply.outcomes().empty()) co_return std::nullopt;
-  co_return group_set::take_outcome(*reply.mutable_outcomes(0));
+  if (parts_->answers_here(group)) {
+    auto answer = co_await with_deadline(deadline, parts_->server.ask(group, question));
+    if (answer) co_return std::move(answer->value);
+  }
+  const auto write_request = [&](auto& out) {
+    out.varint(group_set::Request::kGroupFieldNumber, group);
+    out.item(group_set::Request::kQuestionFieldNumber, question);
+  };
+  group_set::Caller::Encoded request{.group = group,
+                                     .encode = [&] { return encode_fields(write_request); },
+                                     .is_large = question.size() > group_set::large_message_bytes};
+  CO_TRY(group_set::Outcomes reply, co_await parts_->caller.call(std::move(request), deadline));
+  if (reply.values.empty()) co_return std::nullopt;
+  co_return std::move(reply.values.front());
+}
+
+Task<Status> GroupSet::read_here(uint32_t group, Reader reader, Instant deadline) {
+  if (!parts_->directory.has_own_layout()) co_return fail(ErrorCode::not_leader, "the groups have another layout");
+  co_return co_await with_deadline(deadline, parts_->server.read(group, reader, false));
 }
 
 Task<Result<std::optional<Bytes>>> GroupSet::wait(uint32_t group, Bytes question, std::vector<Bytes> subjects,

@@ -75,6 +75,11 @@ class GroupSet {
   /// A linearizable read: it sees every command whose outcome was returned before. None where the machine has no answer
   /// yet. Errors: the answer's own; invalid_argument, too_large, unsupported, timeout.
   Task<Result<std::optional<Bytes>>> query(uint32_t group, Bytes question, Instant deadline);
+  /// A linearizable read without a question, which works only where this node leads the group. `reader` may give way,
+  /// and the task need not. Errors, after which the caller drops what was read and uses query(): not_leader, timeout,
+  /// and those of group::LocalGroups.
+  using Reader = std::function<void(const GroupMachine&)>;
+  Task<Status> read_here(uint32_t group, Reader reader, Instant deadline);
   /// As query(), but while the machine has no answer, asks again whenever it notifies one of the subjects, of which
   /// there are 1 to subjects_max. None at the deadline. Errors also: overloaded; timeout only if no leader ever
   /// replied. The first query has a second at least, so a deadline of now means to ask once.

@@ -54,18 +54,98 @@ Status check_size(std::string_view what, BytesView message) {
   return fail(ErrorCode::too_large, "{} has {} bytes; the limit is {}", what, message.size(), message_bytes_max);
 }
 
-void add_outcome(Reply& reply, Result<Bytes> outcome) {
-  Outcome& added = *reply.add_outcomes();
-  if (outcome) return added.set_value(std::move(*outcome));
-  added.set_error(static_cast<uint32_t>(outcome.error().code) + 1);
-  added.set_value(std::move(outcome.error().message));
+static Result<BatchView> batch_in(BytesView bytes) {
+  BatchView batch;
+  ProtoReader field(bytes);
+  while (field.next()) {
+    if (field.number() == Batch::kCommandsFieldNumber) batch.commands.push_back(field.bytes());
+    if (field.number() == Batch::kSessionFieldNumber) batch.id.session = field.value();
+    if (field.number() == Batch::kSequenceFieldNumber) batch.id.sequence = field.value();
+    if (field.number() == Batch::kSinceFieldNumber) batch.id.since = field.value();
+  }
+  if (field.failed()) return fail(ErrorCode::corrupt, "a malformed batch");
+  return batch;
 }
 
-Result<Bytes> take_outcome(Outcome& outcome) {
-  Bytes value = std::move(*outcome.mutable_value());
-  if (outcome.error() == 0) return value;
-  const uint32_t code = std::min(outcome.error() - 1, static_cast<uint32_t>(ErrorCode::internal));
-  return fail(Error{static_cast<ErrorCode>(code), std::move(value)});
+Result<EntryView> EntryView::in(BytesView bytes) {
+  EntryView entry;
+  ProtoReader field(bytes);
+  while (field.next()) {
+    if (field.number() == Entry::kTimeUsFieldNumber) entry.other.set_time_us(static_cast<int64_t>(field.value()));
+    if (field.number() == Entry::kLevelFieldNumber) entry.other.set_level(static_cast<uint32_t>(field.value()));
+    if (field.number() != Entry::kBatchFieldNumber) continue;
+    TRY(entry.batch, batch_in(field.bytes()));
+  }
+  if (!entry.batch || field.failed()) TRY_STATUS(parse(bytes, entry.other));
+  return entry;
+}
+
+Bytes encode_request(uint32_t group, const BatchView& batch) {
+  const auto write_batch = [&](auto& out) {
+    out.fixed64(Batch::kSessionFieldNumber, batch.id.session);
+    out.varint(Batch::kSequenceFieldNumber, batch.id.sequence);
+    out.varint(Batch::kSinceFieldNumber, batch.id.since);
+    for (const BytesView command : batch.commands) out.item(Batch::kCommandsFieldNumber, command);
+  };
+  const auto write_entry = [&](auto& out) { out.message(Entry::kBatchFieldNumber, write_batch); };
+  const auto write_request = [&](auto& out) {
+    out.varint(Request::kGroupFieldNumber, group);
+    out.message(Request::kEntryFieldNumber, write_entry);
+  };
+  Bytes request;
+  append_fields(request, write_request, joined_bytes_max);
+  return request;
+}
+
+std::optional<EntryRequest> entry_request_in(BytesView request) {
+  uint32_t group = 0;
+  for (ProtoReader field(request); field.next();) {
+    if (field.number() == Request::kGroupFieldNumber) group = static_cast<uint32_t>(field.value());
+    if (field.number() == Request::kEntryFieldNumber && field.bytes().end() == request.end())
+      return EntryRequest{.group = group, .entry_offset = request.size() - field.bytes().size()};
+  }
+  return std::nullopt;
+}
+
+void append_outcome(Bytes& reply, const Result<Bytes>& outcome) {
+  const BytesView value = outcome ? *outcome : outcome.error().message;
+  const auto write_outcome = [&](auto& out) {
+    out.varint(Outcome::kErrorFieldNumber, outcome ? 0 : static_cast<uint32_t>(outcome.error().code) + 1);
+    out.bytes(Outcome::kValueFieldNumber, value);
+  };
+  const auto write_reply = [&](auto& out) { out.message(Reply::kOutcomesFieldNumber, write_outcome); };
+  // Behind a large value the index would cause a second copy.
+  append_fields(reply, write_reply, value.size() > reply.capacity() ? joined_bytes_max : 0);
+}
+
+static Result<Bytes> outcome_in(BytesView bytes) {
+  uint64_t error = 0;
+  BytesView value;
+  ProtoReader field(bytes);
+  while (field.next()) {
+    if (field.number() == Outcome::kErrorFieldNumber) error = field.value();
+    if (field.number() == Outcome::kValueFieldNumber) value = field.bytes();
+  }
+  if (field.failed()) return fail(ErrorCode::corrupt, "a malformed outcome");
+  if (error == 0) return Bytes(value);
+  const uint64_t code = std::min(error - 1, static_cast<uint64_t>(ErrorCode::internal));
+  return fail(Error{static_cast<ErrorCode>(code), std::string(value)});
+}
+
+Result<Outcomes> Outcomes::in(BytesView reply) {
+  Outcomes outcomes;
+  size_t count = 0;
+  ProtoReader field(reply);
+  while (field.next()) {
+    if (field.number() == Reply::kIndexFieldNumber) outcomes.index = field.value();
+    if (field.number() == Reply::kExpiredFieldNumber) outcomes.has_expired = field.value() != 0;
+    count += field.number() == Reply::kOutcomesFieldNumber;
+  }
+  if (field.failed()) return fail(ErrorCode::corrupt, "a malformed reply");
+  outcomes.values.reserve(count);
+  for (ProtoReader again(reply); again.next();)
+    if (again.number() == Reply::kOutcomesFieldNumber) outcomes.values.push_back(outcome_in(again.bytes()));
+  return outcomes;
 }
 
 }  // namespace asterism::group_set

@@ -1,9 +1,11 @@
 // The keys that a GroupSet keeps in a group's map, and how its messages are read and written. Internal to GroupSet.
 #pragma once
 
+#include "engine/base/proto_fields.h"
 #include "engine/storage/ordered_map.h"
 #include "front/groups/group_set.pb.h"
 #include "front/groups/group_set_limits.h"
+#include "front/groups/stored_sessions.h"
 
 namespace asterism::group_set {
 
@@ -39,8 +41,43 @@ Bytes encode_number(uint64_t value);
 
 /// Errors: too_large beyond message_bytes_max. `what`: "a command".
 Status check_size(std::string_view what, BytesView message);
-void add_outcome(Reply& reply, Result<Bytes> outcome);
-/// Moves the value out.
-Result<Bytes> take_outcome(Outcome& outcome);
+
+/// Buffers leave so much room for the fields that are joined to them: an Entry's time and level, a Reply's index.
+inline constexpr size_t joined_bytes_max = 16;
+
+/// A Batch whose commands are views.
+struct BatchView {
+  BatchId id{};
+  std::vector<BytesView> commands{};
+};
+/// An Entry. `batch` has one of that kind, and `other` the rest of it.
+struct EntryView {
+  Entry other{};
+  std::optional<BatchView> batch{};
+
+  /// Errors: corrupt.
+  static Result<EntryView> in(BytesView entry);
+};
+
+/// A Request with an Entry, which has room for its time and level.
+Bytes encode_request(uint32_t group, const BatchView& batch);
+struct EntryRequest {
+  uint32_t group = 0;
+  size_t entry_offset = 0;
+};
+/// None unless the Request ends with an entry.
+std::optional<EntryRequest> entry_request_in(BytesView request);
+
+/// To the bytes of a Reply.
+void append_outcome(Bytes& reply, const Result<Bytes>& outcome);
+/// The fields of a Reply to a batch or a question.
+struct Outcomes {
+  uint64_t index = 0;
+  bool has_expired = false;
+  std::vector<Result<Bytes>> values{};
+
+  /// Errors: corrupt.
+  static Result<Outcomes> in(BytesView reply);
+};
 
 }  // namespace asterism::group_set

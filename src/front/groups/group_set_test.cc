@@ -31,8 +31,10 @@ constexpr uint32_t groups = 6;
 struct Journal final : GroupMachine {
   Words words;
   mutable size_t questions = 0;
+  bool runs_on_fibers = false;
 
   using GroupMachine::GroupMachine;
+  bool gives_way() const override { return runs_on_fibers; }
   static Bytes key(uint64_t number) { return fmt::format("w{:09}", number); }
   bool has(BytesView word) const { return std::ranges::find(words, word) != words.end(); }
   Result<Bytes> say(const std::string& word) {
@@ -92,6 +94,7 @@ struct Shape {
   std::optional<Defect> planted{};
   FeatureLevel level = newest_feature_level;
   uint64_t map_entry_bytes_most = raft::HostOptions().map_entry_bytes_most;
+  bool gives_way = false;  // wherever it can, and the store is flushed at every opportunity
   GroupSet::Options set{.name = "journals", .folder = "journals", .groups = groups, .rpc_method = 9000};
 };
 
@@ -103,14 +106,22 @@ struct Node final : TestMember {
     chosen.raft.snapshot_after_bytes = 20'000;
     chosen.raft.map_entry_bytes_most = shape.map_entry_bytes_most;
     chosen.raft.snapshot_chunk_bytes = 5000;
+    if (shape.gives_way) chosen.state.memtable_bytes = 16 << 10;
     if (shape.planted) chosen.defects.plant(*shape.planted);
     return chosen;
   }
-  Node(sim::Machine& m, const Shape& shape) : TestMember(m, {}, small(shape)) { boot(run(shape.set)); }
+  Node(sim::Machine& m, const Shape& shape) : TestMember(m, {}, small(shape)) {
+    if (shape.gives_way) m.executor().set_slice_work(1);
+    boot(run(shape.set, shape.gives_way));
+  }
   ~Node() override { halt(); }
-  Task<Status> run(GroupSet::Options chosen) {
+  Task<Status> run(GroupSet::Options chosen, bool gives_way) {
     CO_TRY_STATUS(co_await open());
-    set.emplace(*this, std::move(chosen), GroupSet::make_machine<Journal>);
+    set.emplace(*this, std::move(chosen), [gives_way](const GroupMachine::Context& context) {
+      auto made = std::make_shared<Journal>(context);
+      made->runs_on_fibers = gives_way;
+      return made;
+    });
     co_return co_await start_and_join();
   }
   Journal* journal(uint32_t group) const { return static_cast<Journal*>(set->machine(group).get()); }
@@ -226,6 +237,72 @@ TEST(GroupSet, LargeEntriesThatOutrunTheirSnapshotsSurviveALossOfPower) {
   }
   EXPECT_TRUE(std::ranges::is_permutation(cluster.words(1), said));
   EXPECT_EQ(cluster.verify(), Words());
+}
+
+/// A word that is applied twice or not at all shows in the journal.
+TEST(GroupSet, ALossOfPowerAtAnyStepOfACheckpointLosesAndRepeatsNothing) {
+  constexpr uint32_t used_groups = 2, words_of_a_round = 8;
+  Cluster cluster({.machines = 1, .gives_way = true});
+  std::array<Words, used_groups> kept;
+  size_t cuts_within_parts = 0;
+  bool was_cut = true;
+  for (size_t steps = 0; was_cut; ++steps) {
+    for (uint32_t group = 0; group < used_groups; ++group) ASSERT_TRUE(cluster.tell(0, group, "cancel nothing"));
+    const Instant end = cluster.simulation.now() + 100ms;
+    std::array<Words, used_groups> told = kept;
+    std::array<std::vector<Later<Result<Bytes>>>, used_groups> outcomes;
+    for (uint32_t i = 0; i < words_of_a_round; ++i) {
+      const uint32_t group = i % used_groups;
+      told[group].push_back(fmt::format("{}.{}", steps, i));
+      // Each round causes a snapshot, and its outcomes exceed what the groups may hold.
+      outcomes[group].push_back(
+          cluster.start_telling(0, group, fmt::format("big 9000 {} {}", told[group].back(), Bytes(6000, 'x'))));
+    }
+    for (size_t step = 0; step < steps && was_cut; ++step)
+      was_cut = cluster.simulation.step() && cluster.simulation.now() < end;
+    for (uint32_t group = 0; group < used_groups; ++group)
+      cuts_within_parts += cluster.node(0).journal(group)->stored_map()->is_partly_written();
+    cluster.restart_all();
+
+    for (uint32_t group = 0; group < used_groups; ++group) {
+      const auto acknowledged = std::ranges::count_if(outcomes[group], [](auto& each) { return *each && **each; });
+      const size_t least = kept[group].size() + static_cast<size_t>(acknowledged);
+      kept[group] = cluster.words(group);
+      ASSERT_GE(kept[group].size(), least) << steps;
+      ASSERT_LE(kept[group].size(), told[group].size()) << steps;
+      ASSERT_TRUE(std::equal(kept[group].begin(), kept[group].end(), told[group].begin())) << steps;
+    }
+  }
+  EXPECT_GT(cuts_within_parts, 0u);
+}
+
+TEST(GroupSet, HeldChangesReachTheStoreWithoutFurtherEntries) {
+  for (const bool gives_way : {false, true}) {
+    Cluster cluster({.gives_way = gives_way});
+    const size_t leader = cluster.prepare(1);
+    ASSERT_TRUE(cluster.tell(leader, 1, "say word"));
+    EXPECT_TRUE(cluster.node(leader).journal(1)->stored_map()->holds_changes());
+    cluster.simulation.run_for(group::StoredMap::held_time_max);
+    for (size_t at = 0; at < 3; ++at) EXPECT_FALSE(cluster.node(at).journal(1)->stored_map()->holds_changes());
+  }
+}
+
+TEST(GroupSet, ALeaderThatIsCutOffStopsReadingItself) {
+  Cluster cluster;
+  const size_t deposed = cluster.prepare(1), other = (deposed + 1) % 3;
+  size_t seen = 0;
+  const auto read_here = [&](size_t at) {
+    const auto count = [&](const GroupMachine& machine) { seen = static_cast<const Journal&>(machine).words.size(); };
+    return cluster.finish(cluster.start(at, cluster.set(at).read_here(1, count, cluster.in(at, 2s))));
+  };
+  ASSERT_TRUE(cluster.tell(other, 1, "say first"));
+  ASSERT_TRUE(read_here(deposed));
+  EXPECT_EQ(seen, 1u);
+  EXPECT_EQ(read_here(other).error().code, ErrorCode::not_leader);
+
+  cluster.machine(deposed).freeze(10s);
+  ASSERT_TRUE(cluster.tell(other, 1, "say second"));
+  EXPECT_TRUE(!read_here(deposed) || seen == 2);
 }
 
 TEST(GroupSet, GroupsShareTheMemoryForTheirEntries) {

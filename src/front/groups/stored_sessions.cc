@@ -8,8 +8,8 @@ namespace asterism::group_set {
 
 Result<std::optional<Bytes>> StoredSessions::apply_once(const BatchId& batch, uint64_t index,
                                                         const std::function<Bytes()>& execute) {
-  Bytes session_key = make_key(KeyKind::session, {batch.session});
-  Bytes outcomes_key = make_key(KeyKind::outcomes, {batch.session});
+  const Bytes session_key = make_key(KeyKind::session, {batch.session});
+  const Bytes outcomes_key = make_key(KeyKind::outcomes, {batch.session});
   Session session;
   TRY(const bool known, read_record(map_, session_key, session));
   if (!known) {
@@ -25,8 +25,8 @@ Result<std::optional<Bytes>> StoredSessions::apply_once(const BatchId& batch, ui
   spend_work(work_of_copy(outcomes.size()));
   session.set_sequence(batch.sequence);
   session.set_used(index);
-  TRY_STATUS(map_.write(std::move(session_key), session.SerializeAsString()));
-  TRY_STATUS(map_.write(std::move(outcomes_key), outcomes));
+  TRY_STATUS(map_.write(session_key, session.SerializeAsString()));
+  TRY_STATUS(map_.write(outcomes_key, outcomes));
   return outcomes;
 }
 
