@@ -41,9 +41,10 @@ Status Draft::put(Bytes key, std::optional<Bytes> value) {
 }
 
 Status Draft::apply_to(OrderedMap& map) {
-  while (has_changes())
-    for (OrderedMap::Change& change : staged_.take_changes(changes_at_once))
-      TRY_STATUS(map.write(std::move(change.key), std::move(change.value)));
+  while (has_changes()) {
+    OrderedMap::Change change = staged_.take_first_change();
+    TRY_STATUS(map.write(change.key, std::move(change.value)));
+  }
   return {};
 }
 

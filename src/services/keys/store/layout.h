@@ -1,18 +1,22 @@
 // The keys of a group's map, format 1. Numbers have 64 bits in big-endian order. Pure.
 #pragma once
 
+#include <utility>
+
 #include "engine/base/hash.h"
 #include "services/keys/resp/slot.h"
 
 namespace asterism::keys::layout {
 
 inline Bytes of(char kind, std::initializer_list<uint64_t> numbers = {}, BytesView rest = {}) {
+  const size_t size = 1 + numbers.size() * sizeof(uint64_t) + rest.size();
   Bytes key;
-  key.reserve(1 + numbers.size() * sizeof(uint64_t) + rest.size());
-  ByteWriter out(key);
-  out.u8(static_cast<uint8_t>(kind));
-  for (const uint64_t number : numbers) out.u64_be(number);
-  out.raw(rest);
+  key.resize_and_overwrite(size, [&](char* at, size_t) {
+    *at++ = kind;
+    for (const uint64_t number : numbers) store_big_endian(std::exchange(at, at + sizeof number), number);
+    rest.copy(at, rest.size());
+    return size;
+  });
   return key;
 }
 

@@ -2,9 +2,8 @@
 // key or by its rank in logarithmic time, and with point reads alone, which pass no tombstones of the store. Pure.
 #pragma once
 
-#include <forward_list>
-
 #include "services/keys/store/draft.h"
+#include "services/keys/store/page.h"
 
 namespace asterism::keys {
 
@@ -39,7 +38,7 @@ class Tree {
   /// Gives it another number, with copies of its pages. It must have no unsaved changes.
   Status copy_pages();
 
-  uint64_t size() const;
+  uint64_t size() const { return root_.page.count(); }
   Result<Item> at(uint64_t rank);
   /// The entries with ranks in [from, to).
   Status visit(uint64_t from, uint64_t to, const Visit& visit, Direction direction = Direction::forward);
@@ -63,56 +62,44 @@ class Tree {
   Result<bool> remove(BytesView key);
 
  private:
-  struct Entry {
-    BytesView key;       // in an inner page: no key of the child is lower; unused in its first entry
-    BytesView value{};   // in a leaf, if `page` is 0
-    uint64_t page = 0;   // the child, or the record of a long value
-    uint64_t count = 1;  // of the entries below
-  };
-  struct Page {
-    bool is_leaf = true, is_changed = false;
-    std::vector<Entry> entries{};
+  struct Node {
+    Page page{};
+    bool is_changed = false;
   };
   struct Step {
-    Page* page;
+    Node* node;
     size_t index;
   };
   /// From the root to a place in a leaf.
   struct Path {
     std::vector<Step> steps{};
-    uint64_t rank = 0;
     bool is_found = false;
 
-    Entry& entry() const { return steps.back().page->entries[steps.back().index]; }
+    Page& leaf() const { return steps.back().node->page; }
+    Page::Entry entry() const { return leaf().at(steps.back().index); }
   };
 
-  static void encode(const Page& page, Bytes& out);
-  static Result<Page> decode(BytesView bytes);
-  static uint64_t count_in(const Page& page);
-  static bool is_too_large(const Page& page);
-
-  BytesView keep(Bytes bytes) { return kept_.emplace_front(std::move(bytes)); }
   uint64_t new_page_number();
   Result<Bytes> read(uint64_t page);
-  Result<Page*> page(uint64_t number);
+  Result<Node*> node(uint64_t number);
   Status write_pages();
-  Status begin_step();
+  Result<Path> begin_path();
   Result<Path> path_to_key(BytesView key);
   Result<Path> path_to_rank(uint64_t rank);
-  Result<Bytes> value_of(const Entry& entry);
-  Status set_value(Entry& entry, BytesView value);
+  Result<Bytes> value_of(const Page::Entry& entry);
+  Status set_value(Page::Entry& entry, BytesView value);
   Status insert_at(Path& path, BytesView key, BytesView value);
   Status replace_at(Path& path, BytesView value);
   Status erase_at(Path& path, size_t count);
+  Status free_page(uint64_t number);
   void split_upwards(Path& path);
-  Entry split(Page& page, size_t changed_index);
+  Page::Entry split(Page& page, size_t changed_index);
 
   Draft* draft_;
   uint64_t* counter_;
   uint64_t number_ = 0, pages_made_ = 0;
-  Page root_;
-  std::map<uint64_t, Page> pages_;  // those that were read or made
-  std::forward_list<Bytes> kept_;   // what the entries of all these pages view
+  Node root_;
+  std::map<uint64_t, Node> nodes_;  // those that were read or made
 };
 
 }  // namespace asterism::keys
