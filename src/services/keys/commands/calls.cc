@@ -15,44 +15,44 @@ constexpr size_t blocked_keys_max = 1000, blocked_request_bytes_max = 256 << 10;
 
 class CallsRun {
  public:
-  CallsRun(const Stage& stage, const proto::Calls& calls)
+  CallsRun(const Stage& stage, const Calls& calls, Outcome& outcome)
       : stage_(stage),
         calls_(calls),
-        caller_{.database = calls.database(),
-                .seed = calls.seed(),
-                .lacks_disk = calls.lacks_disk(),
-                .may_block = !calls.is_transaction(),
-                .is_retry = calls.is_retry(),
+        caller_{.database = calls.database,
+                .seed = calls.seed,
+                .lacks_disk = calls.lacks_disk,
+                .may_block = !calls.is_transaction,
+                .is_retry = calls.is_retry,
                 .level = stage.level},
-        reply_(*outcome_.mutable_replies(), calls.is_resp3() ? resp::Protocol::resp3 : resp::Protocol::resp2) {
+        outcome_(outcome),
+        reply_(outcome.replies, calls.is_resp3 ? resp::Protocol::resp3 : resp::Protocol::resp2) {
     if (stage.group == standalone_group) return;
     caller_.first_slot = first_slot_of(stage.group);
     caller_.end_slot = first_slot_of(stage.group + 1);
   }
 
-  proto::Outcome run() {
-    if (!calls_.to_watch().empty()) {
+  void run() {
+    if (!calls_.to_watch.empty()) {
       step([this](Keyspace& keys) { return watch(keys); });
-    } else if (calls_.is_transaction()) {
+    } else if (calls_.is_transaction) {
       step([this](Keyspace& keys) { return run_transaction(keys); });
     } else {
-      for (const Bytes& request : calls_.requests())
+      for (const BytesView request : calls_.requests)
         if (!step([&](Keyspace& keys) { return run_request(keys, request); })) break;
     }
     if (work_ >= outcome_work_wanted && stage_.on_costly) stage_.on_costly();
-    outcome_.set_database(caller_.database);
-    outcome_.set_version(stage_.head.version);
-    for (Bytes& request : caller_.forwards) outcome_.add_forwards(std::move(request));
-    return std::move(outcome_);
+    outcome_.database = caller_.database;
+    outcome_.version = stage_.head.version;
+    outcome_.forwards = std::move(caller_.forwards);
   }
 
  private:
   /// Runs what takes effect together and has one reply. Says whether more may follow.
-  bool step(const std::function<Status(Keyspace&)>& run) {
+  bool step(const auto& run) {
     Bytes& replies = reply_.buffer();
     const size_t start = replies.size(), forwards = caller_.forwards.size();
     const uint32_t database = caller_.database;
-    Keyspace keys(stage_.map, stage_.head, stage_.now_ms, {~calls_.unreadable(), ~calls_.unwritable()});
+    Keyspace keys(stage_.map, stage_.head, stage_.now_ms, {~calls_.unreadable, ~calls_.unwritable});
     Status done = run(keys);
     const bool has_changes = done && keys.draft.has_changes();
     const bool is_wanted = keys.draft.budget.report_work();
@@ -60,7 +60,7 @@ class CallsRun {
     if (has_changes && stage_.mode == Stage::Mode::read) {
       replies.resize(start);
       caller_.database = database;
-      outcome_.set_needs_log(true);
+      outcome_.needs_log = true;
       return false;
     }
     if (done && stage_.mode == Stage::Mode::write) done = stage_.commit(keys);
@@ -76,8 +76,8 @@ class CallsRun {
       note_block(start);
       return false;
     }
-    outcome_.set_answered(outcome_.answered() + 1);
-    outcome_.set_failed(outcome_.failed() + (replies[start] == '-'));
+    ++outcome_.answered;
+    outcome_.failed += replies[start] == '-';
     work_ += keys.draft.budget.work();
     if (stage_.level >= long_commands_feature_level)
       work_ += (script_instructions_max - keys.draft.budget.instructions) / instructions_per_work;
@@ -101,15 +101,15 @@ class CallsRun {
   }
 
   void note_subjects(Keyspace& keys) {
-    constexpr int subjects_max = 16;
-    constexpr size_t subject_bytes_max = 1024;
+    constexpr size_t subjects_max = 16, subject_bytes_max = 1024;
     for (Bytes& subject : keys.subjects)
-      if (outcome_.subjects_size() < subjects_max && subject.size() <= subject_bytes_max)
-        outcome_.add_subjects(std::move(subject));
+      if (outcome_.subjects.size() < subjects_max && subject.size() <= subject_bytes_max)
+        outcome_.subjects.push_back(std::move(subject));
   }
 
   void note_block(size_t reply_start) {
-    proto::Block& block = *outcome_.mutable_block();
+    outcome_.block = std::make_unique<proto::Block>();
+    proto::Block& block = *outcome_.block;
     for (Bytes& key : caller_.block->keys) block.add_keys(std::move(key));
     block.set_timeout_ms(caller_.block->timeout_ms);
     block.set_has_line(caller_.block->line.has_value());
@@ -120,8 +120,8 @@ class CallsRun {
   }
 
   Status watch(Keyspace& keys) {
-    outcome_.mutable_watched()->CopyFrom(calls_.to_watch());
-    for (proto::Watched& each : *outcome_.mutable_watched()) {
+    outcome_.watched = calls_.to_watch;
+    for (proto::Watched& each : outcome_.watched) {
       TRY(const Key key, keys.open(each.database(), each.name()));
       each.set_exists(key.exists());
       each.set_version(key.exists() ? key.version() : keys.head.version);
@@ -137,21 +137,21 @@ class CallsRun {
   }
 
   Status run_transaction(Keyspace& keys) {
-    for (const proto::Watched& watched : calls_.watched()) {
+    for (const proto::Watched& watched : calls_.watched) {
       TRY(const bool is_changed, has_changed(keys, watched));
       if (!is_changed) continue;
       reply_.null_array();
       return {};
     }
-    reply_.array(static_cast<uint64_t>(calls_.requests_size()));
-    for (const Bytes& request : calls_.requests()) TRY_STATUS(run_request(keys, request));
+    reply_.array(calls_.requests.size());
+    for (const BytesView request : calls_.requests) TRY_STATUS(run_request(keys, request));
     return {};
   }
 
   const Stage& stage_;
-  const proto::Calls& calls_;
+  const Calls& calls_;
   Caller caller_;
-  proto::Outcome outcome_;
+  Outcome& outcome_;
   resp::Reply reply_;
   std::vector<BytesView> arguments_;
   uint64_t work_ = 0;
@@ -162,6 +162,6 @@ class CallsRun {
 uint32_t group_of_slot(uint32_t slot) { return 1 + slot / slots_of_a_group; }
 uint32_t first_slot_of(uint32_t group) { return (group - 1) * slots_of_a_group; }
 
-proto::Outcome run_calls(const Stage& stage, const proto::Calls& calls) { return CallsRun(stage, calls).run(); }
+void run_calls(const Stage& stage, const Calls& calls, Outcome& outcome) { CallsRun(stage, calls, outcome).run(); }
 
 }  // namespace asterism::keys

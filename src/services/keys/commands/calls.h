@@ -1,7 +1,7 @@
 // Runs a client's commands, one after another or as a transaction. Pure.
 #pragma once
 
-#include "services/keys/keys.pb.h"
+#include "services/keys/commands/call_format.h"
 #include "services/keys/store/keyspace.h"
 
 namespace asterism::keys {
@@ -35,6 +35,7 @@ struct Stage {
 };
 
 /// Stops at a command that blocks, and behind one that has filled the outcome. All failures become error replies.
-proto::Outcome run_calls(const Stage& stage, const proto::Calls& calls);
+/// The outcome is new.
+void run_calls(const Stage& stage, const Calls& calls, Outcome& outcome);
 
 }  // namespace asterism::keys

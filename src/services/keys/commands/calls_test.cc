@@ -12,18 +12,18 @@ using testing::StartsWith;
 
 class RedisCalls : public testing::Test {
  protected:
-  std::string transaction(std::initializer_list<BytesView> lines, const proto::Outcome& watch = {}) {
-    proto::Calls calls = TestDatabases::calls_of(lines);
-    calls.set_is_transaction(true);
-    *calls.mutable_watched() = watch.watched();
+  std::string transaction(std::initializer_list<BytesView> lines, const Outcome& watch = {}) {
+    Calls calls = run_.calls_of(lines);
+    calls.is_transaction = true;
+    calls.watched = watch.watched;
     return TestDatabases::text_of(run_.run(calls));
   }
 
   /// Whether a transaction that watches the key `k` fails after these commands.
   bool breaks_watch(std::initializer_list<BytesView> lines, uint64_t later_ms = 0) {
-    proto::Calls calls;
-    calls.add_to_watch()->set_name("k");
-    const proto::Outcome watch = run_.run(calls);
+    Calls calls;
+    calls.to_watch.emplace_back().set_name("k");
+    const Outcome watch = run_.run(calls);
     for (const BytesView line : lines) run_(line);
     run_.now_ms += later_ms;
     return transaction({"ping"}, watch) == "nil";
@@ -64,10 +64,10 @@ TEST_F(RedisCalls, WatchSeesEveryChangeOfItsKeyAndNoOther) {
 TEST_F(RedisCalls, OnlyTheLogDecidesThatAKeyHasExpired) {
   run_("set a 1 px 10");
   run_.now_ms += 11;
-  const proto::Calls reads = TestDatabases::calls_of({"get b", "get a", "get b"});
-  const proto::Outcome outcome = run_.run(reads, Stage::Mode::read);
-  EXPECT_TRUE(outcome.needs_log());
-  EXPECT_EQ(outcome.answered(), 1);
+  const Calls reads = run_.calls_of({"get b", "get a", "get b"});
+  const Outcome outcome = run_.run(reads, Stage::Mode::read);
+  EXPECT_TRUE(outcome.needs_log);
+  EXPECT_EQ(outcome.answered, 1);
   EXPECT_EQ(TestDatabases::text_of(run_.run(reads, Stage::Mode::trial)), "nil, nil, nil");
   EXPECT_EQ(run_("get a"), "nil");
   run_.now_ms -= 1000;  // a leader with a slower clock
@@ -117,19 +117,18 @@ TEST_F(RedisCalls, ALongStringIsReadAndWrittenAcrossItsChunks) {
 
 TEST_F(RedisCalls, ACommandThatBlocksEndsTheCallsAndKeepsItsPlace) {
   run_("xadd s 7-1 a 1");
-  const proto::Outcome outcome =
-      run_.run(TestDatabases::calls_of({"set a 1", "xread block 50 streams s $", "set b 1"}));
+  const Outcome outcome = run_.run(run_.calls_of({"set a 1", "xread block 50 streams s $", "set b 1"}));
   EXPECT_EQ(TestDatabases::text_of(outcome), "OK");
-  EXPECT_EQ(outcome.block().timeout_ms(), 50);
-  EXPECT_EQ(outcome.block().retry(), resp::pack({"xread", "block", "50", "streams", "s", "7-1"}));
-  EXPECT_EQ(outcome.block().timeout_reply(), "*-1\r\n");
+  EXPECT_EQ(outcome.block->timeout_ms(), 50);
+  EXPECT_EQ(outcome.block->retry(), resp::pack({"xread", "block", "50", "streams", "s", "7-1"}));
+  EXPECT_EQ(outcome.block->timeout_reply(), "*-1\r\n");
 }
 
 TEST_F(RedisCalls, ScriptsRunCommandsWithTheRightsOfTheirCaller) {
   const auto with_rights = [&](BytesView line) {
-    proto::Calls calls = TestDatabases::calls_of({line});
-    calls.set_unreadable(1 << 2);
-    calls.set_unwritable(1 << 1 | 1 << channels_database);
+    Calls calls = run_.calls_of({line});
+    calls.unreadable = 1 << 2;
+    calls.unwritable = 1 << 1 | 1 << channels_database;
     return TestDatabases::text_of(run_.run(calls));
   };
   EXPECT_EQ(with_rights("set a 1"), "OK");
@@ -142,18 +141,18 @@ TEST_F(RedisCalls, ScriptsRunCommandsWithTheRightsOfTheirCaller) {
 
 TEST_F(RedisCalls, AFullDiskRefusesOnlyWhatNeedsRoom) {
   run_("rpush a 1 2");
-  proto::Calls calls = TestDatabases::calls_of({"lpop a", "del a", "set a 1"});
-  calls.set_lacks_disk(true);
+  Calls calls = run_.calls_of({"lpop a", "del a", "set a 1"});
+  calls.lacks_disk = true;
   EXPECT_THAT(TestDatabases::text_of(run_.run(calls)), StartsWith("1, 1, -OOM"));
 }
 
 TEST_F(RedisCalls, AFullDiskUndoesTheWholeTransactionOrScript) {
   run_("rpush a 1 2");
-  proto::Calls transaction = TestDatabases::calls_of({"lpop a", "rpush b 1"});
-  transaction.set_is_transaction(true);
-  proto::Calls script = TestDatabases::calls_of({R"x(eval "redis.pcall('rpush', 'b', redis.call('lpop', 'a'))" 0)x"});
-  for (proto::Calls* calls : {&transaction, &script}) {
-    calls->set_lacks_disk(true);
+  Calls transaction = run_.calls_of({"lpop a", "rpush b 1"});
+  transaction.is_transaction = true;
+  Calls script = run_.calls_of({R"x(eval "redis.pcall('rpush', 'b', redis.call('lpop', 'a'))" 0)x"});
+  for (Calls* calls : {&transaction, &script}) {
+    calls->lacks_disk = true;
     EXPECT_THAT(TestDatabases::text_of(run_.run(*calls)), StartsWith("-OOM"));
     EXPECT_EQ(run_("llen a"), "2");
   }
@@ -163,9 +162,8 @@ TEST_F(RedisCalls, AGroupOfSlotsKeepsToItsSlotsAndForwardsMessages) {
   run_.group = group_of_slot(resp::slot_of("a"));
   EXPECT_THAT(run_("eval \"return redis.call('set', 'b', 1)\" 1 a"), HasSubstr("non local key"));
   EXPECT_THAT(run_("select 1"), HasSubstr("cluster mode"));
-  const proto::Outcome outcome =
-      run_.run(TestDatabases::calls_of({"eval \"return redis.call('publish', 'news', 'x')\" 1 a"}));
-  EXPECT_THAT(outcome.forwards(), testing::ElementsAre(resp::pack({"publish", "news", "x"})));
+  const Outcome outcome = run_.run(run_.calls_of({"eval \"return redis.call('publish', 'news', 'x')\" 1 a"}));
+  EXPECT_THAT(outcome.forwards, testing::ElementsAre(resp::pack({"publish", "news", "x"})));
 }
 
 TEST_F(RedisCalls, CommandsNameTheirKeys) {

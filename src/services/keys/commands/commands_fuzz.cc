@@ -36,11 +36,12 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
       const bool is_key = std::cmp_equal(arguments.size(), command.keys.first);
       arguments.push_back(words[in.u8() % (is_key ? 3 : std::size(words))]);
     }
-    proto::Calls calls;
-    calls.set_is_resp3(count % 2 == 0);
-    calls.add_requests(resp::pack(arguments));
-    const proto::Outcome outcome = run.run(calls);
-    ASSERT(outcome.answered() + outcome.has_block() == 1);
+    Calls calls;
+    calls.is_resp3 = count % 2 == 0;
+    const Bytes request = resp::pack(arguments);
+    calls.requests.push_back(request);
+    const Outcome outcome = run.run(calls);
+    ASSERT(outcome.answered + (outcome.block != nullptr) == 1);
     TestDatabases::text_of(outcome);
     (void)command.keys_in(arguments);
     run.now_ms += 400;

@@ -1,14 +1,11 @@
 #include "services/keys/commands/table.h"
 
-#include <unordered_map>
-
-#include "engine/base/ascii.h"
+#include "services/keys/commands/command_index.h"
 
 namespace asterism::keys {
 
 namespace {
 
-constexpr size_t name_bytes_max = 32;
 constexpr uint64_t command_work = 5;
 
 Status admit(const Command& command, Arguments arguments, const Caller& caller, const Keyspace& keys) {
@@ -43,12 +40,11 @@ const std::vector<const Command*>& all_commands() {
 
 const Command* find_command(BytesView name) {
   static const auto by_name = [] {
-    std::unordered_map<std::string_view, const Command*> commands;
-    for (const Command* command : all_commands()) commands[command->name] = command;
+    CommandIndex<Command> commands;
+    for (const Command* command : all_commands()) commands.add(command->name, *command);
     return commands;
   }();
-  const auto found = by_name.find(folded(name.substr(0, name_bytes_max)));
-  return found == by_name.end() ? nullptr : found->second;
+  return by_name.find(name);
 }
 
 Status execute(const Command& command, Arguments arguments, Caller& caller, Keyspace& keys, resp::Reply& reply) {

@@ -3,6 +3,8 @@
 
 #include <fmt/ranges.h>
 
+#include <deque>
+
 #include "engine/base/assert.h"
 #include "services/keys/commands/calls.h"
 #include "services/keys/resp/request.h"
@@ -12,11 +14,11 @@ namespace asterism::keys {
 
 struct TestDatabases {
   /// Commands as people type them.
-  static proto::Calls calls_of(std::initializer_list<BytesView> lines) {
-    proto::Calls calls;
+  Calls calls_of(std::initializer_list<BytesView> lines) {
+    Calls calls;
     for (const BytesView line : lines) {
       const std::vector<Bytes> words = resp::split_line(line).value();
-      calls.add_requests(resp::pack(std::vector<BytesView>(words.begin(), words.end())));
+      calls.requests.push_back(requests.emplace_back(resp::pack(std::vector<BytesView>(words.begin(), words.end()))));
     }
     return calls;
   }
@@ -32,11 +34,11 @@ struct TestDatabases {
     return fmt::format("[{}]", fmt::join(elements, " "));
   }
 
-  static std::string text_of(const proto::Outcome& outcome) {
+  static std::string text_of(const Outcome& outcome) {
     std::vector<std::string> replies;
-    for (BytesView rest = outcome.replies(); !rest.empty();)
+    for (BytesView rest = outcome.replies; !rest.empty();)
       replies.push_back(text_of(resp::take_value(rest).value().value()));
-    ASSERT(replies.size() == outcome.answered());
+    ASSERT(replies.size() == outcome.answered);
     return fmt::format("{}", fmt::join(replies, ", "));
   }
 
@@ -46,8 +48,10 @@ struct TestDatabases {
     return keys.draft.apply_to(map);
   }
 
-  proto::Outcome run(const proto::Calls& calls, Stage::Mode mode = Stage::Mode::write) {
-    return run_calls({map, head, now_ms, group, mode, [this](Keyspace& keys) { return commit(keys); }}, calls);
+  Outcome run(const Calls& calls, Stage::Mode mode = Stage::Mode::write) {
+    Outcome outcome;
+    run_calls({map, head, now_ms, group, mode, [this](Keyspace& keys) { return commit(keys); }}, calls, outcome);
+    return outcome;
   }
   std::string operator()(BytesView line) { return text_of(run(calls_of({line}))); }
 
@@ -66,6 +70,7 @@ struct TestDatabases {
     return count;
   }
 
+  std::deque<Bytes> requests;  // of all calls
   InMemoryMap map;
   Head head;
   uint64_t now_ms = 1'000'000;

@@ -407,9 +407,9 @@ TEST(RedisTypes, ScansFindEveryMemberThatStaysOnce) {
     std::multiset<int> seen;
     std::string cursor = "0";
     for (int added = 1000; added == 1000 || cursor != "0"; add(added++)) {
-      const proto::Outcome outcome =
+      const Outcome outcome =
           run.run(run.calls_of({fmt::format("{}scan {} {}", type, type.empty() ? "" : "k", cursor)}));
-      BytesView bytes = outcome.replies();
+      BytesView bytes = outcome.replies;
       const resp::Value page = resp::take_value(bytes).value().value();
       cursor = page.elements[0].text;
       ASSERT_LT(std::stoull(cursor), uint64_t{1} << 53);

@@ -41,10 +41,10 @@ bool BlockedCommand::unblock(bool with_error) {
   return true;
 }
 
-proto::Calls BlockedCommand::retry() const {
-  proto::Calls calls = client_.begin_calls();
-  calls.add_requests(block_.retry().empty() ? client_.link.requests().front() : block_.retry());
-  calls.set_is_retry(true);
+Calls BlockedCommand::retry() const {
+  Calls calls = client_.begin_calls();
+  calls.requests.push_back(block_.retry().empty() ? client_.link.requests().front() : block_.retry());
+  calls.is_retry = true;
   return calls;
 }
 
@@ -84,16 +84,16 @@ Task<void> BlockedCommand::wait() {
 }
 
 Task<Result<OutcomePtr>> BlockedCommand::run_again() {
-  proto::Calls calls = retry();
+  Calls calls = retry();
   const Machine* own = server_.context.defects.has(defect::pop_without_log) ? server_.groups.replica(group_) : nullptr;
-  if (own != nullptr) co_return std::make_unique<proto::Outcome>(own->read(calls, Stage::Mode::trial));
+  if (own != nullptr) co_return own->read(calls, Stage::Mode::trial);
   co_return co_await client_.run(group_, calls, writes_);
 }
 
 /// To those who wait for what it has pushed.
-void BlockedCommand::pass_precedences(const proto::Outcome& outcome) {
+void BlockedCommand::pass_precedences(const Outcome& outcome) {
   for (const Precedence& precedence : std::vector(place_.precedences))
-    for (const Bytes& subject : outcome.subjects()) server_.lines.give(group_, subject, precedence);
+    for (const Bytes& subject : outcome.subjects) server_.lines.give(group_, subject, precedence);
 }
 
 Task<std::optional<Bytes>> BlockedCommand::answer() {
@@ -106,9 +106,9 @@ Task<std::optional<Bytes>> BlockedCommand::answer() {
       ended_with_ = fail(outcome.error());
       break;
     }
-    if ((*outcome)->has_block()) continue;  // another client was quicker
+    if ((*outcome)->block != nullptr) continue;  // another client was quicker
     pass_precedences(**outcome);
-    ended_with_ = std::move(*(*outcome)->mutable_replies());
+    ended_with_ = std::move((*outcome)->replies);
   }
   if (*ended_with_) co_return std::move(**ended_with_);
   Bytes refusal;

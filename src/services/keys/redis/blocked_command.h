@@ -18,11 +18,11 @@ class BlockedCommand {
   bool unblock(bool with_error);
 
  private:
-  proto::Calls retry() const;
+  Calls retry() const;
   Task<void> ask_until_ready();
   Task<void> wait();
   Task<Result<OutcomePtr>> run_again();
-  void pass_precedences(const proto::Outcome& outcome);
+  void pass_precedences(const Outcome& outcome);
 
   Client& client_;
   Server& server_;

@@ -80,15 +80,15 @@ void Client::deliver(const proto::Message& message, std::optional<BytesView> pat
   link.flush_or_drop();
 }
 
-proto::Calls Client::begin_calls() const {
-  proto::Calls calls = server.begin_calls(user);
-  calls.set_database(database);
-  calls.set_is_resp3(protocol == resp::Protocol::resp3);
+Calls Client::begin_calls() const {
+  Calls calls = server.begin_calls(user);
+  calls.database = database;
+  calls.is_resp3 = protocol == resp::Protocol::resp3;
   return calls;
 }
 
-Task<Result<OutcomePtr>> Client::run(uint32_t group, proto::Calls& calls, bool writes) {
-  const bool may_be_stale = reads_stale && !writes && calls.to_watch().empty() && calls.watched().empty();
+Task<Result<OutcomePtr>> Client::run(uint32_t group, const Calls& calls, bool writes) {
+  const bool may_be_stale = reads_stale && !writes && calls.to_watch.empty() && calls.watched.empty();
   OutcomePtr outcome;
   if (may_be_stale && server.replicas.for_stale_read(group) != nullptr)
     outcome = co_await server.groups.read_replica(group, calls);
@@ -97,21 +97,22 @@ Task<Result<OutcomePtr>> Client::run(uint32_t group, proto::Calls& calls, bool w
     if (!ran) co_return refusal_of(ran.error(), writes);
     outcome = std::move(*ran);
   }
-  database = outcome->database();
-  if (writes) written[group] = outcome->version();
-  if (blocked == nullptr && !outcome->has_block() && !outcome->subjects().empty() && !server.lines.empty()) {
+  database = outcome->database;
+  if (writes) written[group] = outcome->version;
+  if (blocked == nullptr && outcome->block == nullptr && !outcome->subjects.empty() && !server.lines.empty()) {
     others_served_ = std::make_unique<OneShot<void>>();
     const auto precedence = std::make_shared<OneShot<void>::Sender>(others_served_->sender());
-    for (const Bytes& subject : outcome->subjects()) server.lines.give(group, subject, precedence);
+    for (const Bytes& subject : outcome->subjects) server.lines.give(group, subject, precedence);
   }
   co_return outcome;
 }
 
 Task<Result<Bytes>> Client::run_one(uint32_t group, Arguments request, bool writes) {
-  proto::Calls calls = begin_calls();
-  calls.add_requests(resp::pack(request));
+  Calls calls = begin_calls();
+  const Bytes packed = resp::pack(request);
+  calls.requests.push_back(packed);
   CO_TRY(OutcomePtr outcome, co_await run(group, calls, writes));
-  co_return std::move(*outcome->mutable_replies());
+  co_return std::move(outcome->replies);
 }
 
 Task<Result<uint32_t>> Client::find_group(uint32_t slot) {
@@ -242,27 +243,28 @@ bool Client::joins_batch(BytesView request, uint32_t group, bool& writes) {
 }
 
 Task<Status> Client::run_batch(uint32_t group, const Command& first) {
-  proto::Calls calls = begin_calls();
+  Calls calls = begin_calls();
   bool writes = goes_through_log(first);
   size_t bytes = 0;
   for (const Bytes& request : link.requests()) {
-    const bool is_full =
-        bytes + request.size() > batch_bytes_wanted || std::cmp_equal(calls.requests_size(), batch_requests_max);
+    const bool is_full = bytes + request.size() > batch_bytes_wanted || calls.requests.size() == batch_requests_max;
     if (bytes > 0 && (is_full || !joins_batch(request, group, writes))) break;
-    calls.add_requests(request);
+    calls.requests.push_back(request);
     bytes += request.size();
   }
   const Result<OutcomePtr> ran = co_await run(group, calls, writes);
   if (!ran) {
-    const auto count = static_cast<size_t>(calls.requests_size());
+    const size_t count = calls.requests.size();
     for (size_t i = 0; i < count; ++i) reply().error(ran.error().message);
     answered(count, count, active_at);
     co_return Status();
   }
-  const proto::Outcome& outcome = **ran;
-  link.output() += outcome.replies();
-  answered(outcome.answered(), outcome.failed(), active_at);
-  if (outcome.has_block()) co_await answer_blocked(group, outcome.block());
+  const Outcome& outcome = **ran;
+  link.output() += outcome.replies;
+  answered(outcome.answered, outcome.failed, active_at);
+  if (outcome.block != nullptr) co_await answer_blocked(group, *outcome.block);
+  // Reads on the leader wait for nothing.
+  if (!writes && !link.requests().empty()) co_await yield_now();
   co_return Status();
 }
 

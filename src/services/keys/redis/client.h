@@ -32,9 +32,9 @@ class Client final : public Subscriber {
   bool is_logged_in() const { return server.context.logins == nullptr || (user && user->rights().login); }
   size_t subscription_count() const;
   /// With its database, protocol and rights.
-  proto::Calls begin_calls() const;
+  Calls begin_calls() const;
   /// Remembers the database and the version of the outcome. An error has the text of an error reply.
-  Task<Result<OutcomePtr>> run(uint32_t group, proto::Calls& calls, bool writes);
+  Task<Result<OutcomePtr>> run(uint32_t group, const Calls& calls, bool writes);
   /// One request with its own reply.
   Task<Result<Bytes>> run_one(uint32_t group, Arguments request, bool writes);
   /// On the cluster's port. Errors: invalid_argument (MOVED).

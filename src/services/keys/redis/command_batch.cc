@@ -101,18 +101,18 @@ Task<Result<size_t>> CommandBatch::run_some(uint32_t group, std::span<const Queu
   if (server_.context.executor.now() > deadline_ || replies_bytes_ > replies_bytes_max ||
       reply_lines_ > reply_lines_max)
     co_return refuse("ERR not run: the commands before it have used up the time or the reply size of a batch");
-  proto::Calls calls = server_.begin_calls(user_);
-  calls.set_database(database_);
-  for (const Queued& each : queued) calls.add_requests(each.request);
+  Calls calls = server_.begin_calls(user_);
+  calls.database = database_;
+  for (const Queued& each : queued) calls.requests.push_back(each.request);
   const bool writes = std::ranges::any_of(queued, &Queued::writes);
   const Result<OutcomePtr> ran = co_await server_.run(group, calls, writes);
   if (!ran) co_return refusal_of(ran.error(), writes);
   const OutcomePtr& outcome = *ran;
-  if (!is_cluster_) database_ = outcome->database();
+  if (!is_cluster_) database_ = outcome->database;
 
-  const size_t answered = outcome->answered() + outcome->has_block();
+  const size_t answered = outcome->answered + (outcome->block != nullptr);
   if (answered == 0 || answered > queued.size()) co_return fail(ErrorCode::corrupt, "a group has answered wrongly");
-  const Bytes replies = outcome->replies() + outcome->block().timeout_reply();
+  const Bytes replies = outcome->replies + (outcome->block != nullptr ? outcome->block->timeout_reply() : "");
   replies_bytes_ += replies.size();
   reply_lines_ += static_cast<size_t>(std::ranges::count(replies, '\r'));
   BytesView rest = replies;

@@ -107,16 +107,17 @@ Status without_keys(Request& request) {
     request.reply.bulk(request.left() > 0 ? request.next() : "");
     return {};
   }
-  proto::Calls calls = client.begin_calls();
-  calls.add_requests(resp::pack(request.arguments));
-  const proto::Outcome outcome =
-      run_calls({.map = InMemoryMap(),
-                 .head = Head(),
-                 .now_ms = static_cast<uint64_t>(client.server.context.clock.wall_now().us / 1000),
-                 .group = client.is_cluster ? group_of_slot(0) : standalone_group},
-                calls);
-  client.database = outcome.database();
-  request.reply.buffer() += outcome.replies();
+  Calls calls = client.begin_calls();
+  const Bytes packed = resp::pack(request.arguments);
+  calls.requests.push_back(packed);
+  Outcome outcome;
+  run_calls({.map = InMemoryMap(),
+             .head = Head(),
+             .now_ms = static_cast<uint64_t>(client.server.context.clock.wall_now().us / 1000),
+             .group = client.is_cluster ? group_of_slot(0) : standalone_group},
+            calls, outcome);
+  client.database = outcome.database;
+  request.reply.buffer() += outcome.replies;
   return {};
 }
 

@@ -1,5 +1,6 @@
 #include "services/keys/redis/groups.h"
 
+#include "engine/base/proto_fields.h"
 #include "engine/runtime/timeout.h"
 
 namespace asterism::keys {
@@ -12,6 +13,12 @@ constexpr uint64_t cache_shares = 4, cache_bytes_min = 64 << 10;
 constexpr size_t question_bytes_wanted = 512 << 10, question_reads_max = 256;
 
 Task<Result<OutcomePtr>> receive(OneShot<OutcomePtr>& outcome) { co_return co_await outcome.receive(); }
+
+Result<OutcomePtr> decode_outcome(BytesView bytes) {
+  auto outcome = std::make_unique<Outcome>();
+  TRY_STATUS(outcome->decode(bytes));
+  return outcome;
+}
 
 }  // namespace
 
@@ -33,70 +40,78 @@ Task<Result<Bytes>> KeyGroups::propose(uint32_t group, const proto::Entry& entry
   return set_.propose(group, entry.SerializeAsString(), deadline());
 }
 
-Task<Result<OutcomePtr>> KeyGroups::write(uint32_t group, proto::Calls& calls) {
-  constexpr Duration room_poll = 5ms;
-  Result<Bytes> bytes;
-  for (const Instant until = deadline();; co_await sleep_for(room_poll)) {
-    proto::Entry entry;
-    entry.unsafe_arena_set_allocated_calls(&calls);  // lent, not copied
-    Task<Result<Bytes>> proposal = propose(group, entry);
-    entry.unsafe_arena_release_calls();
-    bytes = co_await std::move(proposal);
-    if (bytes || bytes.error().code != ErrorCode::overloaded || context_.executor.now() >= until) break;
-  }
-  CO_TRY_STATUS(bytes);
-  auto outcome = std::make_unique<proto::Outcome>();
-  if (!outcome->ParseFromString(*bytes)) co_return fail(ErrorCode::corrupt, "an outcome is malformed");
-  co_return outcome;
+Task<Result<Bytes>> KeyGroups::propose(uint32_t group, const Calls& calls) {
+  Bytes entry;
+  calls.append_to(entry, proto::Entry::kCallsFieldNumber);
+  return set_.propose(group, std::move(entry), deadline());
 }
 
-Task<Result<OutcomePtr>> KeyGroups::read(uint32_t group, proto::Calls& calls) {
+Task<Result<OutcomePtr>> KeyGroups::write(uint32_t group, const Calls& calls) {
+  constexpr Duration room_poll = 5ms;
+  for (std::optional<Instant> until;; co_await sleep_for(room_poll)) {
+    const Result<Bytes> bytes = co_await propose(group, calls);
+    if (bytes) co_return decode_outcome(*bytes);
+    if (!until) until = deadline();
+    if (bytes.error().code != ErrorCode::overloaded || context_.executor.now() >= *until) co_return fail(bytes.error());
+  }
+}
+
+Task<Result<OutcomePtr>> KeyGroups::read(uint32_t group, const Calls& calls) {
+  const Instant until = deadline();
+  Result<OutcomePtr> outcome;
+  const auto read = [&](const GroupMachine& leader) {
+    const auto& machine = static_cast<const Machine&>(leader);
+    if (Status whole = machine.check_whole(); !whole)
+      outcome = fail(whole.error());
+    else
+      outcome = machine.read(calls, Stage::Mode::read);
+  };
+  if (set_.is_leader(group) && co_await set_.read_here(group, std::ref(read), until)) co_return outcome;
+  co_return co_await read_elsewhere(group, calls, until);
+}
+
+Task<Result<OutcomePtr>> KeyGroups::read_elsewhere(uint32_t group, const Calls& calls, Instant until) {
   OneShot<OutcomePtr> outcome;
   reads_[group].waiting.push_back({&calls, outcome.sender()});
   if (!std::exchange(reads_[group].is_asking, true)) tasks_.spawn(ask_all(group));
-  co_return co_await with_deadline(deadline(), receive(outcome));
+  co_return co_await with_deadline(until, receive(outcome));
 }
 
 Task<void> KeyGroups::ask_all(uint32_t group) {
   std::deque<Read>& waiting = reads_[group].waiting;
   while (!waiting.empty()) {
-    proto::Question question;
-    auto& asked_calls = *question.mutable_reads()->mutable_calls();
+    Bytes asked;
     std::vector<Read> reads;
-    for (size_t bytes = 0; !waiting.empty() && bytes < question_bytes_wanted && reads.size() < question_reads_max;
+    for (; !waiting.empty() && asked.size() < question_bytes_wanted && reads.size() < question_reads_max;
          waiting.pop_front()) {
-      if (!waiting.front().outcome) continue;                      // its client has left
-      asked_calls.UnsafeArenaAddAllocated(waiting.front().calls);  // lent, not copied
-      bytes += waiting.front().calls->ByteSizeLong();
+      if (!waiting.front().outcome) continue;  // its client has left
+      waiting.front().calls->append_to(asked, proto::Reads::kCallsFieldNumber);
       reads.push_back(std::move(waiting.front()));
     }
     if (reads.empty()) break;
-    Bytes encoded = question.SerializeAsString();
-    asked_calls.UnsafeArenaExtractSubrange(0, asked_calls.size(), nullptr);
-    if (const Status asked = co_await ask(group, reads, std::move(encoded)); !asked)
-      for (Read& read : reads) read.outcome.send(fail(asked.error()));
+    Bytes question = encode_fields([&](auto& out) { out.item(proto::Question::kReadsFieldNumber, asked); });
+    Bytes().swap(asked);
+    if (const Status answered = co_await ask(group, reads, std::move(question)); !answered)
+      for (Read& read : reads) read.outcome.send(fail(answered.error()));
   }
   reads_[group].is_asking = false;
 }
 
 Task<Status> KeyGroups::ask(uint32_t group, std::vector<Read>& reads, Bytes question) {
   CO_TRY(const std::optional<Bytes> bytes, co_await set_.query(group, std::move(question), deadline()));
-  proto::Outcomes answer;
-  if (!bytes || !answer.ParseFromString(*bytes) || answer.outcomes().empty())
-    co_return fail(ErrorCode::corrupt, "an answer is malformed");
-  for (; std::cmp_greater(reads.size(), answer.outcomes_size()); reads.pop_back())
-    reads_[group].waiting.push_front(std::move(reads.back()));
-  std::vector<proto::Outcome*> outcomes(reads.size());
-  answer.mutable_outcomes()->ExtractSubrange(0, static_cast<int>(outcomes.size()), outcomes.data());
-  for (size_t i = 0; i < reads.size(); ++i) reads[i].outcome.send(OutcomePtr(outcomes[i]));
+  size_t answered = 0;
+  for (ProtoReader field(bytes ? *bytes : BytesView()); answered < reads.size() && field.next();)
+    reads[answered++].outcome.send(decode_outcome(field.bytes()));
+  if (answered == 0) co_return fail(ErrorCode::corrupt, "an answer is malformed");
+  for (; reads.size() > answered; reads.pop_back()) reads_[group].waiting.push_front(std::move(reads.back()));
   co_return Status();
 }
 
-Task<Result<bool>> KeyGroups::wait_until_ready(uint32_t group, proto::Calls calls, std::vector<Bytes> subjects,
+Task<Result<bool>> KeyGroups::wait_until_ready(uint32_t group, const Calls& calls, std::vector<Bytes> subjects,
                                                Instant until) {
-  proto::Question question;
-  *question.mutable_is_ready() = std::move(calls);
-  CO_TRY(const auto answer, co_await set_.wait(group, question.SerializeAsString(), std::move(subjects), until));
+  Bytes question;
+  calls.append_to(question, proto::Question::kIsReadyFieldNumber);
+  CO_TRY(const auto answer, co_await set_.wait(group, std::move(question), std::move(subjects), until));
   co_return answer.has_value();
 }
 
@@ -118,11 +133,10 @@ NodeId KeyGroups::primary(uint32_t group) const {
   return found->has_replica(found->leader) ? found->leader : found->replicas.front();
 }
 
-Task<OutcomePtr> KeyGroups::read_replica(uint32_t group, const proto::Calls& calls) {
+Task<OutcomePtr> KeyGroups::read_replica(uint32_t group, const Calls& calls) {
   OutcomePtr outcome;
   const auto read = [&] {
-    if (const Machine* own = replica(group))
-      outcome = std::make_unique<proto::Outcome>(own->read(calls, Stage::Mode::trial));
+    if (const Machine* own = replica(group)) outcome = own->read(calls, Stage::Mode::trial);
   };
   if (!co_await context_.member.local_groups.read(set_.id(group), std::ref(read))) co_return nullptr;
   co_return outcome;

@@ -7,9 +7,6 @@
 
 namespace asterism::keys {
 
-/// An outcome passes many coroutines, and each move of a protocol buffer swaps all its fields.
-using OutcomePtr = std::unique_ptr<proto::Outcome>;
-
 /// Errors of the calls that wait: those of GroupSet; unavailable, during a restore. Used by one core.
 class KeyGroups {
  public:
@@ -23,12 +20,13 @@ class KeyGroups {
 
   /// Through the log. It is queued by this call, before the task is awaited. After `timeout` it may have taken effect.
   Task<Result<Bytes>> propose(uint32_t group, const proto::Entry& entry);
-  /// The calls are left as they were.
-  Task<Result<OutcomePtr>> write(uint32_t group, proto::Calls& calls);
-  /// A linearizable read. Reads that come while a question is in flight share the next one.
-  Task<Result<OutcomePtr>> read(uint32_t group, proto::Calls& calls);
+  Task<Result<Bytes>> propose(uint32_t group, const Calls& calls);
+  /// The same, which waits for room, with the outcome decoded.
+  Task<Result<OutcomePtr>> write(uint32_t group, const Calls& calls);
+  /// A linearizable read. Where another node leads, reads that come while a question is in flight share the next one.
+  Task<Result<OutcomePtr>> read(uint32_t group, const Calls& calls);
   /// Whether the command that has blocked would now go on; false at the deadline.
-  Task<Result<bool>> wait_until_ready(uint32_t group, proto::Calls calls, std::vector<Bytes> subjects, Instant until);
+  Task<Result<bool>> wait_until_ready(uint32_t group, const Calls& calls, std::vector<Bytes> subjects, Instant until);
   /// Creates the group unless it exists.
   Task<Result<Head>> head(uint32_t group, Instant until);
 
@@ -39,7 +37,7 @@ class KeyGroups {
   /// Null if this node has none, or while it is being restored. Not to be used after a co_await.
   const Machine* replica(uint32_t group) const;
   /// A stale read of it. Null where there is none.
-  Task<OutcomePtr> read_replica(uint32_t group, const proto::Calls& calls);
+  Task<OutcomePtr> read_replica(uint32_t group, const Calls& calls);
   bool lacks_disk() const { return room_.is_lacking(); }
 
   GroupSet& set() { return set_; }
@@ -50,7 +48,7 @@ class KeyGroups {
 
  private:
   struct Read {
-    proto::Calls* calls;
+    const Calls* calls;
     OneShot<OutcomePtr>::Sender outcome;  // while it waits, `calls` is alive
   };
   struct Reads {
@@ -58,6 +56,7 @@ class KeyGroups {
     bool is_asking = false;
   };
 
+  Task<Result<OutcomePtr>> read_elsewhere(uint32_t group, const Calls& calls, Instant until);
   Task<void> ask_all(uint32_t group);
   Task<Status> ask(uint32_t group, std::vector<Read>& reads, Bytes question);
 

@@ -14,9 +14,9 @@ constexpr double reported_share_min = 0.05;
 
 }  // namespace
 
-void HotKeys::note(const proto::Calls& calls, Instant now) {
+void HotKeys::note(const Calls& calls, Instant now) {
   // By a hash, since clients that send their commands in a cycle would always be sampled at the same one.
-  for (const Bytes& request : calls.requests())
+  for (const BytesView request : calls.requests)
     if (xxh3(BytesView(), ++requests_) % sampled_one_in == 0) sample(request, now);
 }
 

@@ -3,13 +3,13 @@
 
 #include "engine/base/recent_rate.h"
 #include "engine/group/activity.h"
-#include "services/keys/keys.pb.h"
+#include "services/keys/commands/call_format.h"
 
 namespace asterism::keys {
 
 class HotKeys {
  public:
-  void note(const proto::Calls& calls, Instant now);
+  void note(const Calls& calls, Instant now);
   group::Activity activity(Instant now) const;
 
  private:

@@ -10,9 +10,8 @@ TEST(HotKeys, TheKeyWithMostRequestsIsFoundAmongManyAndForgotten) {
   HotKeys hot;
   Instant now;
   for (int request = 0; request < 30'000; ++request, now = now + 1ms) {
-    proto::Calls calls;
-    calls.add_requests(resp::pack({"get", request % 4 == 0 ? "hot" : std::to_string(request)}));
-    hot.note(calls, now);
+    const Bytes packed = resp::pack({"get", request % 4 == 0 ? "hot" : std::to_string(request)});
+    hot.note({.requests = {packed}}, now);
   }
   const group::Activity activity = hot.activity(now);
   EXPECT_NEAR(activity.requests_per_s, 1000, 200);

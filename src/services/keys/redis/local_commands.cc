@@ -1,6 +1,6 @@
 #include "services/keys/redis/local_commands.h"
 
-#include "engine/base/ascii.h"
+#include "services/keys/commands/command_index.h"
 
 namespace asterism::keys::local {
 
@@ -16,9 +16,12 @@ const std::map<std::string_view, const LocalCommand*>& all() {
 }
 
 const LocalCommand* find(BytesView name) {
-  constexpr size_t longer_than_any = 32;
-  const auto found = all().find(folded(name.substr(0, longer_than_any)));
-  return found == all().end() ? nullptr : found->second;
+  static const auto by_name = [] {
+    CommandIndex<LocalCommand> commands;
+    for (const auto& [known, command] : all()) commands.add(known, *command);
+    return commands;
+  }();
+  return by_name.find(name);
 }
 
 }  // namespace asterism::keys::local

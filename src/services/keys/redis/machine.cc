@@ -1,5 +1,6 @@
 #include "services/keys/redis/machine.h"
 
+#include "engine/base/proto_fields.h"
 #include "engine/base/work.h"
 #include "services/keys/commands/channels.h"
 #include "services/keys/defects.h"
@@ -22,6 +23,7 @@ Bytes holder_timer(uint64_t holder) { return layout::of('o', {holder}); }
 
 Status Machine::load() {
   records_.forget();
+  has_unsaved_head_ = false;
   TRY(const std::optional<Bytes> token, records_.get(layout::restoring()));
   restoring_ = token ? layout::number_in(*token, 0) : 0;
   TRY(const std::optional<Bytes> head, records_.get(layout::head()));
@@ -39,8 +41,15 @@ Status Machine::commit(Keyspace& keys) {
   if (keys.head.version == head_.version) return {};
   TRY_STATUS(keys.draft.apply_to(records_));
   head_ = keys.head;
+  has_unsaved_head_ = true;
   for (const Bytes& subject : keys.subjects) notify(subject);
   return {};
+}
+
+Status Machine::save_head() {
+  if (!std::exchange(has_unsaved_head_, false)) return {};
+  room_.note_change();
+  return records_.write(layout::head(), head_.encode());
 }
 
 Status Machine::schedule_tidying() {
@@ -54,38 +63,45 @@ Status Machine::schedule_tidying() {
 }
 
 Result<Bytes> Machine::take(BytesView command) {
-  proto::Entry entry;
-  TRY_STATUS(parse(command, entry));
-  spend_work(work_of_copy(command.size()));
-  if (entry.has_restore()) return take_restore(entry.restore());
-  TRY_STATUS(check_whole());
-  const uint64_t version = head_.version;
   const std::optional<uint64_t> tidying = Keyspace::next_tidying_ms(head_);
-  Result<Bytes> outcome = take_entry(entry);
-  if (head_.version != version) {
-    TRY_STATUS(records_.write(layout::head(), head_.encode()));
-    room_.note_change();
+  Result<Bytes> outcome;
+  bool has_tidied = false;
+  if (ProtoReader kind(command); kind.next() && kind.number() == proto::Entry::kCallsFieldNumber) {
+    TRY_STATUS(check_whole());
+    outcome = take_calls(kind.bytes());
+  } else {
+    proto::Entry entry;
+    TRY_STATUS(parse(command, entry));
+    spend_work(work_of_copy(command.size()));
+    if (entry.has_restore()) return take_restore(entry.restore());
+    TRY_STATUS(check_whole());
+    outcome = take_other(entry);
+    has_tidied = entry.has_tidy();
   }
-  if (entry.has_tidy() || Keyspace::next_tidying_ms(head_) != tidying) TRY_STATUS(schedule_tidying());
+  if (has_tidied || Keyspace::next_tidying_ms(head_) != tidying) TRY_STATUS(schedule_tidying());
   return outcome;
 }
 
-Result<Bytes> Machine::take_entry(const proto::Entry& entry) {
-  if (entry.has_calls()) {
-    hot_keys_.note(entry.calls(), clock_.now());
-    const Stage stage{.map = records_,
-                      .head = head_,
-                      .now_ms = entry_ms(),
-                      .group = number(),
-                      .mode = Stage::Mode::write,
-                      .commit = [this](Keyspace& keys) { return commit(keys); },
-                      .level = level(),
-                      .on_costly =
-                          [this] {
-                            if (level() >= long_commands_feature_level) end_batch();
-                          }};
-    return run_calls(stage, entry.calls()).SerializeAsString();
-  }
+Result<Bytes> Machine::take_calls(BytesView bytes) {
+  TRY(const Calls calls, Calls::in(bytes));
+  hot_keys_.note(calls, clock_.now());
+  const Stage stage{.map = records_,
+                    .head = head_,
+                    .now_ms = entry_ms(),
+                    .group = number(),
+                    .mode = Stage::Mode::write,
+                    .commit = [this](Keyspace& keys) { return commit(keys); },
+                    .level = level(),
+                    .on_costly =
+                        [this] {
+                          if (level() >= long_commands_feature_level) end_batch();
+                        }};
+  Outcome outcome;
+  run_calls(stage, calls, outcome);
+  return outcome.encode();
+}
+
+Result<Bytes> Machine::take_other(const proto::Entry& entry) {
   if (entry.has_subscribe()) return take_subscribe(entry.subscribe());
   Keyspace keys(records_, head_, entry_ms());
   if (entry.has_tidy()) {
@@ -125,6 +141,7 @@ Result<Bytes> Machine::clear_some(BytesView from) {
 }
 
 Result<Bytes> Machine::take_restore(const proto::Restore& restore) {
+  TRY_STATUS(save_head());
   // The head is cleared with the other records, so the mark of the restore keeps its version.
   TRY(const std::optional<Bytes> mark, records_.get(layout::restoring()));
   const uint64_t old_version = mark ? ByteReader(layout::rest_in(*mark, 1)).u64_be() : head_.version;
@@ -147,56 +164,61 @@ Result<Bytes> Machine::take_restore(const proto::Restore& restore) {
   Keyspace keys(records_, head_, entry_ms());
   TRY_STATUS(keys.flush(channels_database));
   TRY_STATUS(commit(keys));
-  TRY_STATUS(records_.write(layout::head(), head_.encode()));
+  has_unsaved_head_ = true;
   TRY_STATUS(schedule_tidying());
   notify(Keyspace::any_subject);
   notify(channels::subject);
   return Bytes();
 }
 
-proto::Outcome Machine::read(const proto::Calls& calls, Stage::Mode mode, std::function<void()> on_costly) const {
+OutcomePtr Machine::read(const Calls& calls, Stage::Mode mode, std::function<void()> on_costly) const {
+  if (mode == Stage::Mode::read) hot_keys_.note(calls, clock_.now());
   const Stage stage{.map = records_,
                     .head = head_,
                     .now_ms = clock_ms(),
                     .group = number(),
                     .mode = mode,
                     .on_costly = std::move(on_costly)};
-  return run_calls(stage, calls);
+  auto outcome = std::make_unique<Outcome>();
+  run_calls(stage, calls, *outcome);
+  return outcome;
 }
 
-Bytes Machine::answer_reads(const proto::Reads& reads) const {
-  proto::Outcomes answer;
-  size_t bytes = 0;
+Result<Bytes> Machine::answer_reads(BytesView reads) const {
+  Bytes answer;
   bool was_costly = false;
-  for (const proto::Calls& calls : reads.calls()) {
-    hot_keys_.note(calls, clock_.now());
-    const proto::Outcome& outcome = *answer.add_outcomes() = read(calls, Stage::Mode::read, [&] { was_costly = true; });
-    bytes += outcome.ByteSizeLong();
-    if (bytes >= answers_bytes_wanted || was_costly || !spend_work(1)) break;
+  for (ProtoReader field(reads); field.next();) {
+    TRY(const Calls calls, Calls::in(field.bytes()));
+    const Bytes outcome = read(calls, Stage::Mode::read, [&] { was_costly = true; })->encode();
+    append_fields(answer, [&](auto& out) { out.item(proto::Outcomes::kOutcomesFieldNumber, outcome); });
+    if (answer.size() >= answers_bytes_wanted || was_costly || !spend_work(1)) break;
   }
-  return answer.SerializeAsString();
+  return answer;
 }
 
 Result<std::optional<Bytes>> Machine::answer(BytesView bytes) const {
-  proto::Question question;
-  TRY_STATUS(parse(bytes, question));
   TRY_STATUS(check_whole());
-  switch (question.kind_case()) {
+  ProtoReader kind(bytes);
+  if (!kind.next()) return fail(ErrorCode::corrupt, "a malformed question");
+  switch (kind.number()) {
     case proto::Question::kReads:
-      return answer_reads(question.reads());
-    case proto::Question::kIsReady:
-      return read(question.is_ready(), Stage::Mode::trial).has_block() ? std::nullopt : std::optional(Bytes());
+      return answer_reads(kind.bytes());
+    case proto::Question::kIsReady: {
+      TRY(const Calls calls, Calls::in(kind.bytes()));
+      return read(calls, Stage::Mode::trial)->block != nullptr ? std::nullopt : std::optional(Bytes());
+    }
     case proto::Question::kMessages: {
+      proto::MessagesAfter wanted;
+      TRY_STATUS(parse(kind.bytes(), wanted));
       Keyspace keys(records_, head_, clock_ms());
-      TRY(const auto messages, channels::messages_after(keys, question.messages()));
+      TRY(const auto messages, channels::messages_after(keys, wanted));
       return messages ? std::optional(messages->SerializeAsString()) : std::nullopt;
     }
     case proto::Question::kHead:
       return head_.encode();
-    case proto::Question::KIND_NOT_SET:
-      break;
+    default:
+      return fail(ErrorCode::unsupported, "a question of an unknown kind");
   }
-  return fail(ErrorCode::unsupported, "a question of an unknown kind");
 }
 
 }  // namespace asterism::keys

@@ -10,6 +10,9 @@
 
 namespace asterism::keys {
 
+/// An outcome passes many coroutines, each of which would move all its fields.
+using OutcomePtr = std::unique_ptr<Outcome>;
+
 class Machine final : public GroupMachine {
  public:
   /// A holder of subscriptions is dropped when it has not renewed them for so long.
@@ -25,20 +28,23 @@ class Machine final : public GroupMachine {
   /// Errors: unavailable, while a backup is being restored.
   Status check_whole() const;
   /// On this replica as it is, within LocalGroups::read(). Not for Stage::Mode::write.
-  proto::Outcome read(const proto::Calls& calls, Stage::Mode mode, std::function<void()> on_costly = {}) const;
+  OutcomePtr read(const Calls& calls, Stage::Mode mode, std::function<void()> on_costly = {}) const;
 
  private:
   Result<Bytes> take(BytesView command) override;
   Result<std::optional<Bytes>> answer(BytesView question) const override;
   Status load() override;
+  Status end_entry() override { return save_head(); }
 
-  Result<Bytes> take_entry(const proto::Entry& entry);
+  Result<Bytes> take_calls(BytesView bytes);
+  Result<Bytes> take_other(const proto::Entry& entry);
   Result<Bytes> take_subscribe(const proto::Subscribe& change);
   Result<Bytes> take_restore(const proto::Restore& restore);
   Result<Bytes> clear_some(BytesView from);
   Status commit(Keyspace& keys);
+  Status save_head();
   Status schedule_tidying();
-  Bytes answer_reads(const proto::Reads& reads) const;
+  Result<Bytes> answer_reads(BytesView reads) const;
   uint64_t entry_ms() const { return static_cast<uint64_t>(now().us / 1000); }
   uint64_t clock_ms() const { return static_cast<uint64_t>(clock_.wall_now().us / 1000); }
 
@@ -47,6 +53,7 @@ class Machine final : public GroupMachine {
   const Defects& defects_;
   CachedMap records_;  // in the place of map()
   Head head_;
+  bool has_unsaved_head_ = false;
   mutable HotKeys hot_keys_;  // no part of the replicated state
   uint64_t restoring_ = 0;    // the token of the restore that replaces the map
 };

@@ -32,12 +32,13 @@ Task<Result<KeyAccess::Reply>> NeighbourKeys::call(std::string user, uint32_t da
   const std::vector<BytesView> arguments(words.begin(), words.end());
   const Command* command = arguments.empty() ? nullptr : find_command(arguments[0]);
   if (command == nullptr) co_return refuse("ERR unknown command, or one that needs a connection");
-  proto::Calls calls = server_.begin_calls(role);
-  calls.set_database(database);
-  calls.add_requests(resp::pack(arguments));
+  Calls calls = server_.begin_calls(role);
+  calls.database = database;
+  const Bytes request = resp::pack(arguments);
+  calls.requests.push_back(request);
   CO_TRY(const OutcomePtr outcome,
          co_await server_.run(standalone_group, calls, command->has(flag::writes | flag::logged)));
-  BytesView bytes = outcome->has_block() ? outcome->block().timeout_reply() : outcome->replies();
+  BytesView bytes = outcome->block != nullptr ? outcome->block->timeout_reply() : outcome->replies;
   if (bytes.size() > neighbour_reply_bytes_max)
     co_return fail(ErrorCode::too_large, "the command has run, but its reply has more than {} bytes",
                    neighbour_reply_bytes_max);

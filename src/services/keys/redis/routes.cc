@@ -138,7 +138,7 @@ Task<Result<json::object>> overview_route(Server& server, JsonCall& call) {
   co_await questions.join();
   const LoadSurvey survey =
       co_await survey_loads(server.context.member, server.context.executor.now() + overview_metadata_limit);
-  const uint32_t unreadable = server.begin_calls(call.sender).unreadable();
+  const uint32_t unreadable = server.begin_calls(call.sender).unreadable;
   json::array groups;
   for (uint32_t group = 0; group < overviews.size(); ++group) {
     json::object shown = group_overview_json(server, group, overviews[group]);

@@ -5,10 +5,10 @@
 
 namespace asterism::keys {
 
-proto::Calls Server::begin_calls(const std::optional<Principal>& user) const {
-  proto::Calls calls;
-  calls.set_seed(context.random.next());
-  calls.set_lacks_disk(groups.lacks_disk());
+Calls Server::begin_calls(const std::optional<Principal>& user) const {
+  Calls calls;
+  calls.seed = context.random.next();
+  calls.lacks_disk = groups.lacks_disk();
   if (!user) return calls;
   static const auto resources = [] {
     std::array<std::string, channels_database + 1> paths;
@@ -24,24 +24,22 @@ proto::Calls Server::begin_calls(const std::optional<Principal>& user) const {
       bits |= static_cast<uint32_t>(!user->may(permission, resources[number])) << number;
     return bits;
   };
-  calls.set_unreadable(denied(Permission::read));
-  calls.set_unwritable(denied(Permission::write));
+  calls.unreadable = denied(Permission::read);
+  calls.unwritable = denied(Permission::write);
   return calls;
 }
 
-Task<Result<OutcomePtr>> Server::run(uint32_t group, proto::Calls& calls, bool writes) {
+Task<Result<OutcomePtr>> Server::run(uint32_t group, const Calls& calls, bool writes) {
   if (!writes) {
     if (const Machine* own = context.defects.has(defect::read_own_keys) ? groups.replica(group) : nullptr)
-      co_return std::make_unique<proto::Outcome>(own->read(calls, Stage::Mode::trial));
+      co_return own->read(calls, Stage::Mode::trial);
     CO_TRY(OutcomePtr outcome, co_await groups.read(group, calls));
-    if (!outcome->needs_log() || outcome->answered() > 0) co_return outcome;
+    if (!outcome->needs_log || outcome->answered > 0) co_return outcome;
   }
   CO_TRY(OutcomePtr outcome, co_await groups.write(group, calls));
-  if (!outcome->forwards().empty()) {
-    proto::Entry published;
-    published.mutable_calls()->mutable_requests()->Swap(outcome->mutable_forwards());
+  if (!outcome->forwards.empty()) {
     // One transaction, so that all of them run. Messages are delivered at most once, so an error is dropped.
-    published.mutable_calls()->set_is_transaction(true);
+    const Calls published{.requests = {outcome->forwards.begin(), outcome->forwards.end()}, .is_transaction = true};
     (void)co_await groups.propose(standalone_group, published);
   }
   co_return outcome;

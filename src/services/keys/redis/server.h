@@ -24,9 +24,9 @@ struct Server {
   explicit Server(ServiceContext given) : context(std::move(given)) {}
 
   /// Calls with the rights of this user; without one, with all.
-  proto::Calls begin_calls(const std::optional<Principal>& user) const;
+  Calls begin_calls(const std::optional<Principal>& user) const;
   /// Reads or writes as the requests demand. Errors: those of KeyGroups.
-  Task<Result<OutcomePtr>> run(uint32_t group, proto::Calls& calls, bool writes);
+  Task<Result<OutcomePtr>> run(uint32_t group, const Calls& calls, bool writes);
   /// Where clients of the cluster's port are sent for a group: its primary, or another node while that is down.
   NodeId serving_node(uint32_t group) const;
   void stop();

@@ -41,12 +41,12 @@ Task<Status> watch(Request& request) {
       co_return refuse("CROSSSLOT Keys in request don't hash to the same slot");
   }
   CO_TRY(const uint32_t group, co_await group_of(client, slot));
-  proto::Calls calls = client.begin_calls();
-  if ((calls.unreadable() >> client.database & 1) != 0)
+  Calls calls = client.begin_calls();
+  if ((calls.unreadable >> client.database & 1) != 0)
     co_return refuse("NOPERM this user has no permissions to read database {}", client.database);
   size_t bytes = client.watched_bytes;
   for (const BytesView name : names) {
-    proto::Watched& key = *calls.add_to_watch();
+    proto::Watched& key = calls.to_watch.emplace_back();
     key.set_database(client.database);
     key.set_name(Bytes(name));
     bytes += name.size() + watched_overhead_bytes;
@@ -54,9 +54,9 @@ Task<Status> watch(Request& request) {
       co_return refuse("ERR the names of watched keys have at most {} bytes", Client::names_bytes_max);
   }
   CO_TRY(OutcomePtr outcome, co_await client.run(group, calls, false));
-  request.reply.buffer() += outcome->replies();
-  if (outcome->failed() > 0) co_return Status();
-  std::ranges::move(*outcome->mutable_watched(), std::back_inserter(client.watched));
+  request.reply.buffer() += outcome->replies;
+  if (outcome->failed > 0) co_return Status();
+  std::ranges::move(outcome->watched, std::back_inserter(client.watched));
   client.watched_bytes = bytes;
   client.transaction_slot = slot;
   client.link.set_other_bytes(bytes);
@@ -83,22 +83,22 @@ Task<Status> exec(Request& request) {
   if (!client.transaction) co_return refuse("ERR EXEC without MULTI");
   Client::Transaction transaction = std::move(*client.transaction);
   const std::optional<uint32_t> slot = client.transaction_slot;
-  proto::Calls calls = client.begin_calls();
-  if (!request.server.context.defects.has(defect::ignore_watched_keys))
-    for (proto::Watched& key : client.watched) *calls.add_watched() = std::move(key);
+  Calls calls = client.begin_calls();
+  if (!request.server.context.defects.has(defect::ignore_watched_keys)) calls.watched = std::move(client.watched);
   client.end_transaction();
   if (transaction.has_error) co_return refuse("EXECABORT Transaction discarded because of previous errors.");
   CO_TRY(const uint32_t group, co_await group_of(client, slot));
-  calls.set_is_transaction(true);
+  calls.is_transaction = true;
   size_t bytes = 0;
   for (Bytes& each : transaction.requests) {
-    calls.add_requests(co_await run_locally(client, std::move(each)));
-    bytes += calls.requests().rbegin()->size();
+    each = co_await run_locally(client, std::move(each));
+    calls.requests.push_back(each);
+    bytes += each.size();
     if (bytes > request_bytes_max)
       co_return refuse("ERR the replies of a transaction have at most {} bytes", reply_bytes_max);
   }
   CO_TRY(const OutcomePtr outcome, co_await client.run(group, calls, transaction.writes));
-  request.reply.buffer() += outcome->replies();
+  request.reply.buffer() += outcome->replies;
   co_return Status();
 }
 

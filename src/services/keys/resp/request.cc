@@ -1,5 +1,8 @@
 #include "services/keys/resp/request.h"
 
+#include <array>
+
+#include "engine/base/ascii.h"
 #include "services/keys/limits.h"
 #include "services/keys/resp/number.h"
 #include "services/keys/resp/reply.h"
@@ -48,6 +51,48 @@ std::optional<Bytes> take_word(BytesView& rest) {
   return quote == 0 ? std::optional(word) : std::nullopt;
 }
 
+/// Removes a line such as "$12" with its CRLF, if its number is short and plain.
+std::optional<size_t> take_head(BytesView& in, char type) {
+  constexpr size_t digits_max = 6;
+  if (in.size() < 2 || in[0] != type || in[1] == '0') return std::nullopt;
+  size_t number = 0, end = 1;
+  for (; end < in.size() && end <= digits_max && is_digit(in[end]); ++end)
+    number = 10 * number + static_cast<size_t>(in[end] - '0');
+  if (end == 1 || end + crlf_bytes > in.size() || in[end] != '\r' || in[end + 1] != '\n') return std::nullopt;
+  in.remove_prefix(end + crlf_bytes);
+  return number;
+}
+
+/// Packs a request of a few arguments that has arrived whole, with one allocation. Leaves any other to the reader.
+std::optional<Bytes> take_usual_request(BytesView& in, size_t bytes_max) {
+  constexpr size_t usual_arguments_max = 16, size_bytes_max = 3;
+  BytesView rest = in;
+  const std::optional<size_t> count = take_head(rest, '*');
+  if (!count || *count > usual_arguments_max) return std::nullopt;
+  std::array<BytesView, usual_arguments_max> all;
+  const std::span arguments(all.data(), *count);
+  size_t room = 0;
+  for (BytesView& argument : arguments) {
+    const std::optional<size_t> size = take_head(rest, '$');
+    if (!size || *size + crlf_bytes > rest.size()) return std::nullopt;
+    argument = rest.substr(0, *size);
+    rest.remove_prefix(*size + crlf_bytes);
+    room += size_bytes_max + *size;
+  }
+  if (room > bytes_max) return std::nullopt;
+  in = rest;
+  Bytes packed;
+  packed.resize_and_overwrite(room + varint_bytes_max, [&](char* data, size_t) {
+    size_t end = 0;
+    for (const BytesView argument : arguments) {
+      end += store_varint(data + end, argument.size());
+      end += argument.copy(data + end, argument.size());
+    }
+    return end;
+  });
+  return packed;
+}
+
 }  // namespace
 
 Bytes pack(std::span<const BytesView> arguments) {
@@ -57,7 +102,9 @@ Bytes pack(std::span<const BytesView> arguments) {
 }
 
 void unpack(BytesView packed, std::vector<BytesView>& arguments) {
+  constexpr size_t usual_arguments_max = 8;
   arguments.clear();
+  arguments.reserve(usual_arguments_max);
   for (ByteReader in(packed); !in.at_end();) arguments.push_back(in.sized());
 }
 
@@ -79,6 +126,8 @@ std::optional<std::vector<Bytes>> split_line(BytesView line) {
 }
 
 Result<std::optional<Bytes>> RequestReader::take(BytesView& in) {
+  if (arguments_left_ == 0 && bytes_left_ == 0)
+    if (std::optional<Bytes> usual = take_usual_request(in, bytes_max)) return usual;
   while (arguments_left_ > 0 || bytes_left_ > 0 || packed_.empty()) {
     if (in.empty()) return std::nullopt;
     if (bytes_left_ > 0) {

@@ -16,6 +16,12 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   in = all;
   const auto packed = RequestReader(size).take(in);
   if (!packed || !*packed) return 0;
+  // The same when it arrives byte by byte.
+  RequestReader slow(size);
+  std::optional<Bytes> again;
+  in = all.substr(0, 0);
+  for (; !again; again = slow.take(in).value()) in = BytesView(in.data(), in.size() + 1);
+  ASSERT(again == *packed);
   std::vector<BytesView> arguments;
   unpack(**packed, arguments);
   ASSERT(!arguments.empty());

@@ -1,0 +1,45 @@
+// What a node asks of a group for one client, and what it gets back. In entries and between nodes they are the messages
+// Calls and Outcome of keys.proto, which explains their fields. Pure.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "engine/base/bytes.h"
+#include "engine/base/result.h"
+#include "services/keys/keys.pb.h"
+
+namespace asterism::keys {
+
+struct Calls {
+  /// Whoever makes the calls keeps these bytes.
+  std::vector<BytesView> requests{};
+  uint32_t database = 0;
+  bool is_resp3 = false;
+  uint64_t seed = 0;
+  uint32_t unreadable = 0, unwritable = 0;
+  bool lacks_disk = false, is_transaction = false, is_retry = false;
+  std::vector<proto::Watched> watched{}, to_watch{};
+
+  /// Appends them to a message, as its field of this number.
+  void append_to(Bytes& message, uint32_t number) const;
+  /// Errors: corrupt.
+  static Result<Calls> in(BytesView bytes);
+};
+
+struct Outcome {
+  Bytes replies{};
+  uint32_t answered = 0, failed = 0, database = 0;
+  uint64_t version = 0;
+  std::unique_ptr<proto::Block> block{};
+  std::vector<Bytes> forwards{}, subjects{};
+  std::vector<proto::Watched> watched{};
+  bool needs_log = false;
+
+  Bytes encode() const;
+  /// Errors: corrupt.
+  Status decode(BytesView bytes);
+};
+
+}  // namespace asterism::keys
