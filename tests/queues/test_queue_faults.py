@@ -141,10 +141,10 @@ def test_a_large_message_is_not_read_with_the_records_beside_it(tmp_path):
         assert read_mb() - before < 5
 
 
-def fill(cluster, count):
+def fill(cluster, count, queue="backlog"):
     """Messages a second. Each is a line of 1,000 random bytes. The tool ends when all are stored."""
     began = time.monotonic()
-    with subprocess.Popen(["amqp-publish", "-u", amqp_url(cluster, 0), "-r", "backlog", "-l"], stdin=subprocess.PIPE) as tool:
+    with subprocess.Popen(["amqp-publish", "-u", amqp_url(cluster, 0), "-r", queue, "-l"], stdin=subprocess.PIPE) as tool:
         for _ in range(count // 1000):
             lines = bytearray(random.randbytes(1_000_000).replace(b"\n", b"n").replace(b"\0", b"0"))
             lines[999::1000] = b"\n" * 1000
@@ -161,6 +161,36 @@ def drain(channel, queue, count):
             channel.basic_ack(method.delivery_tag, multiple=True)
     channel.close()
     return round(count / (time.monotonic() - began))
+
+
+def test_a_backlog_is_written_twice_and_its_disk_comes_back_without_other_data(tmp_path):
+    other_mb, backlog_mb = 60, 300
+    with Cluster(tmp_path / "data", nodes=1) as cluster:
+        def written_mb():
+            counts = dict(line.split(": ") for line in pathlib.Path(f"/proc/{cluster.nodes[0]['pid']}/io").read_text().splitlines())
+            return int(counts["write_bytes"]) / 1e6
+
+        def files():
+            """None if one was deleted meanwhile."""
+            with contextlib.suppress(FileNotFoundError):
+                return {file.name: file.stat().st_size for file in (cluster.data / "n1/data/state").iterdir()}
+
+        connection = connect(cluster, heartbeat=0)
+        for queue in "other", "backlog":
+            connection.channel().queue_declare(queue, durable=True)
+        fill(cluster, 1000 * other_mb, "other")
+        others = {name for name in wait_until(files, 10, "the files") if name.endswith(".blob")}
+        before = written_mb()
+        fill(cluster, 1000 * backlog_mb)
+        filled = written_mb()
+        assert sum(wait_until(files, 10, "the files").values()) > backlog_mb * 1e6
+        drain(connection.channel(), "backlog", 1000 * backlog_mb)
+        left = wait_until(lambda: (now := files()) and sum(now.values()) < 1.3e6 * other_mb and now, 60, "the disk", every=0.5)
+        times = {"filling": (filled - before) / backlog_mb, "draining": (written_mb() - filled) / backlog_mb}
+        print(f"a message is written {times['filling']:.2f} times, and {times['draining']:.2f} times more until its disk is free")
+        assert 1 < times["filling"] and sum(times.values()) <= 2.5
+        assert others and others <= set(left)
+        assert ready(connection.channel(), "other") == 1000 * other_mb
 
 
 @pytest.mark.long

@@ -12,7 +12,7 @@ inline constexpr FeatureLevel queues_feature_level = 13;
 /// SQS, SNS, AMQP 1.0 and STOMP, local queues, and all that queue.proto marks with it.
 inline constexpr FeatureLevel protocols_feature_level = 14;
 /// All that queue.proto marks with it.
-inline constexpr FeatureLevel waiting_copies_feature_level = 18;
+inline constexpr FeatureLevel waiting_copies_feature_level = 18, packs_feature_level = 18;
 
 /// The release of RabbitMQ whose behaviour clients are told to expect.
 inline constexpr const char* rabbitmq_version = "4.0.0";

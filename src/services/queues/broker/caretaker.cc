@@ -165,7 +165,7 @@ Result<Caretaker::Round> Caretaker::plan_round(const Records& records, uint64_t 
 /// As in RabbitMQ, a dead letter that no queue takes is deleted.
 Status Caretaker::plan_dead_letter(const Records& records, uint64_t number, const proto::Errand& errand,
                                    Round& round) const {
-  TRY(const Bytes value, records.get_existing(key::message(errand.queue().id(), errand.place())));
+  TRY(const Bytes value, records.messages().get(Messages::Position::of(errand.queue().id(), errand.place())));
   TRY(const Message message, Message::decode(StoredMessage::in(value).encoded));
   TRY(Properties properties, Properties::decode(message.properties));
   note_death(message,

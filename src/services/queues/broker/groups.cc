@@ -1,5 +1,6 @@
 #include "services/queues/broker/groups.h"
 
+#include "engine/base/proto_fields.h"
 #include "engine/base/work.h"
 #include "services/queues/limits.h"
 #include "services/queues/routing/topology.h"
@@ -20,13 +21,13 @@ class QueueGroups::Machine final : public GroupMachine, Queues::Effects {
     TRY(const auto command, parsed<proto::Command>(bytes));
     spend_work(work_of_copy(bytes.size()));
     TRY(const proto::Outcome outcome, queues.take(command));
-    return outcome.SerializeAsString();
+    return serialized(outcome);
   }
   Result<std::optional<Bytes>> answer(BytesView bytes) const override {
     TRY(const auto question, parsed<proto::Question>(bytes));
     TRY(const auto found, queues.answer(question));
     if (!found) return std::nullopt;
-    return found->SerializeAsString();
+    return serialized(*found);
   }
   Status load() override {
     call_caretaker();
@@ -34,6 +35,7 @@ class QueueGroups::Machine final : public GroupMachine, Queues::Effects {
   }
 
   WallTime time() const override { return now(); }
+  FeatureLevel level() const override { return GroupMachine::level(); }
   void wake(BytesView subject) override { notify(subject); }
   Status run_at(BytesView name, WallTime at, const proto::Command& command) override {
     return set_timer(name, at, command.SerializeAsString());
@@ -135,7 +137,7 @@ static Task<Result<proto::Outcome>> parse_outcome(Task<Result<Bytes>> proposed) 
 
 Task<Result<proto::Outcome>> QueueGroups::propose(uint32_t group, const proto::Command& command) {
   if (Status reached = check_home(group); !reached) return finished<Result<proto::Outcome>>(fail(reached.error()));
-  return parse_outcome(set_.propose(group, command.SerializeAsString(), member_.ports.executor.now() + request_limit));
+  return parse_outcome(set_.propose(group, serialized(command), member_.ports.executor.now() + request_limit));
 }
 
 Task<Result<proto::Outcome>> QueueGroups::propose(proto::Command command) {

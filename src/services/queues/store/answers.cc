@@ -47,7 +47,7 @@ Result<size_t> Queues::add_delivery(uint64_t number, const proto::Held& held, pr
   if (delivery.cancels()) return 0;
   delivery.set_redelivered(held.redelivered());
   if (held.tells_failures()) delivery.set_failures(held.failures());
-  TRY(Bytes value, records_.get_existing(key::message(held.queue(), held.place())));
+  TRY(Bytes value, records_.messages().get(Messages::Position::of(held.queue(), held.place())));
   value.erase(0, value.size() - StoredMessage::in(value).encoded.size());
   delivery.set_message(std::move(value));
   return delivery.message().size();
@@ -140,10 +140,14 @@ Status Queues::browse_lanes(uint64_t queue, const proto::Question::Browse& wante
   for (int priority = 0; priority < wanted.ends_size() && !answer.has_rest(); ++priority) {
     const Bytes begin =
         key::with_place(messages, priority, priority < wanted.begins_size() ? wanted.begins(priority) : 0);
-    TRY_STATUS(records_.scan(
-        messages + static_cast<char>(priority), std::max(begin, wanted.from()), [&](BytesView at, BytesView value) {
-          return key::last_number(at) < wanted.ends(priority) && add_browsed(at, value, bytes, answer);
-        }));
+    const Bytes from = std::max(begin, wanted.from());
+    // The question goes on in a later lane.
+    if (!from.starts_with(messages + static_cast<char>(priority)) || from.size() != begin.size()) continue;
+    const auto add = [&](uint64_t sequence, BytesView value) {
+      return sequence < wanted.ends(priority) &&
+             add_browsed(key::with_place(messages, priority, sequence), value, bytes, answer);
+    };
+    TRY_STATUS(records_.messages().scan(Messages::Position::of(queue, key::place_in(from)), add));
   }
   return {};
 }

@@ -10,6 +10,10 @@ namespace {
 
 /// Refused messages that become dead letters need places that no lane will reach.
 constexpr uint64_t first_refused_sequence = uint64_t{1} << 63;
+/// The messages of a smaller backlog are mostly gone before a checkpoint. Each counts with its body and an envelope.
+constexpr uint64_t packed_backlog_bytes_min = 256 << 10, envelope_bytes = 64;
+/// A read of any message in a pack would read this one too.
+constexpr size_t packed_value_bytes_max = 256 << 10;
 
 Bytes original_key(const Queue& queue, const Message& message) {
   const BytesView scope = queue.policy().deduplicates_by_group() ? message.group : "";
@@ -63,7 +67,7 @@ Status Queues::admit(Queue& queue, const proto::Command::Enqueue& command, int i
   if (is_refused) {
     proto::Place place = lane_for(queue, message);
     place.set_sequence(first_refused_sequence + records_.head().errands_end());
-    TRY_STATUS(records_.put(key::message(queue.id(), place), std::move(value)));
+    TRY_STATUS(records_.messages().add(Messages::Position::of(queue.id(), place), std::move(value)));
     return dead_letter(queue, place, "maxlen");
   }
   queue.state.set_published(queue.state.published() + 1);
@@ -112,7 +116,23 @@ Status Queues::append(Queue& queue, const Message& message, Bytes value) {
     queue.upcoming = {front_from(queue, place, message, arrival_us)};
   if (queue.front && queue.front->place.priority() < place.priority()) queue.front.reset();
   count_ready(queue, +1, message.body.size());
-  return records_.put(key::message(queue.id(), place), std::move(value));
+  const size_t value_bytes = value.size();
+  TRY_STATUS(records_.messages().add(Messages::Position::of(queue.id(), place), std::move(value)));
+  return pack_backlog(queue, place, value_bytes);
+}
+
+/// The message at that place is the lane's last one.
+Status Queues::pack_backlog(Queue& queue, const proto::Place& place, size_t value_bytes) {
+  proto::Lane& lane = *queue.state.mutable_lanes(static_cast<int>(place.priority()));
+  const bool has_backlog = queue.state.ready_bytes() + queue.state.ready() * envelope_bytes >= packed_backlog_bytes_min;
+  const bool joins = has_backlog && value_bytes <= packed_value_bytes_max && effects_.level() >= packs_feature_level;
+  const uint32_t count = joins ? lane.unpacked() + 1 : 0;
+  const uint32_t bytes = joins ? lane.unpacked_bytes() + static_cast<uint32_t>(value_bytes) : 0;
+  const bool is_full = bytes >= Messages::pack_bytes;
+  lane.set_unpacked(is_full ? 0 : count);
+  lane.set_unpacked_bytes(is_full ? 0 : bytes);
+  if (!is_full || count == 1) return {};
+  return records_.messages().pack(Messages::Position::of(queue.id(), place).at(lane.tail() - count), lane.tail());
 }
 
 }  // namespace asterism::queues

@@ -1,5 +1,6 @@
 // How messages reach consumers, and leave their queue.
 #include "engine/base/assert.h"
+#include "engine/base/proto_fields.h"
 #include "services/queues/defects.h"
 #include "services/queues/store/policy.h"
 #include "services/queues/store/queues.h"
@@ -110,7 +111,7 @@ Status Queues::add_held(uint64_t holder_id, const proto::Held& held) {
   const uint64_t number = holder->deliveries() + 1;
   holder->set_deliveries(number);
   if (held.consumer() != 0) woken_holders_.insert(holder_id);
-  return records_.put(key::of(key::holder_deliveries, {holder_id, number}), held.SerializeAsString());
+  return records_.add(key::of(key::holder_deliveries, {holder_id, number}), serialized(held));
 }
 
 Status Queues::get(Queue& queue, uint64_t holder, uint32_t most, proto::Outcome& outcome) {
@@ -132,11 +133,11 @@ Status Queues::get(Queue& queue, uint64_t holder, uint32_t most, proto::Outcome&
 }
 
 Status Queues::settle(uint64_t holder, uint64_t delivery, Settlement kind) {
-  Bytes at = key::of(key::holder_deliveries, {holder, delivery});
+  const Bytes at = key::of(key::holder_deliveries, {holder, delivery});
   TRY(const auto stored, records_.get(at));
   if (!stored) return {};  // Cancel has given it back
   TRY(const auto held, parsed<proto::Held>(*stored));
-  TRY_STATUS(records_.erase(std::move(at)));
+  TRY_STATUS(records_.erase(at));
   if (!held.has_place()) return {};
   TRY(Queue * queue, records_.change_queue(held.queue()));
   if (queue == nullptr) return erase_message(held.queue(), held.place());
@@ -215,7 +216,7 @@ proto::Errand Queues::errand_for(const Queue& queue, const proto::Place& place, 
 
 Status Queues::erase_message(uint64_t queue, const proto::Place& place) {
   records_.change_head().set_messages(records_.head().messages() - 1);
-  return records_.erase(key::message(queue, place));
+  return records_.messages().erase(Messages::Position::of(queue, place));
 }
 
 Status Queues::add_errand(const proto::Errand& errand) {
@@ -236,7 +237,7 @@ Status Queues::forward(const proto::Command::Forward& step) {
     if (errand.has_place()) TRY_STATUS(erase_message(errand.queue().id(), errand.place()));
     return records_.erase(key::errand(step.errand()));
   }
-  TRY(const Bytes value, records_.get_existing(key::message(errand.queue().id(), errand.place())));
+  TRY(const Bytes value, records_.messages().get(Messages::Position::of(errand.queue().id(), errand.place())));
   TRY(Message message, Message::decode(StoredMessage::in(value).encoded));
   message.exchange = errand.exchange();
   if (errand.has_routing_key()) message.routing_key = errand.routing_key();

@@ -2,17 +2,21 @@
 #pragma once
 
 #include <initializer_list>
+#include <utility>
 
+#include "engine/base/assert.h"
 #include "engine/base/bytes.h"
 #include "services/queues/queue.pb.h"
 
 namespace asterism::queues::key {
 
 inline Bytes of(char kind, std::initializer_list<uint64_t> numbers = {}) {
-  Bytes key(1, kind);
-  ByteWriter out(key);
-  for (const uint64_t number : numbers) out.u64_be(number);
-  return key;
+  constexpr size_t numbers_max = 3;
+  ASSERT(numbers.size() <= numbers_max);
+  char key[1 + numbers_max * sizeof(uint64_t)] = {kind};
+  char* end = key + 1;
+  for (const uint64_t number : numbers) store_big_endian(std::exchange(end, end + sizeof number), number);
+  return {key, end};
 }
 
 inline Bytes with_place(Bytes key, uint32_t priority, uint64_t sequence) {
@@ -39,8 +43,12 @@ inline Bytes names(BytesView vhost) { return vhost.empty() ? of('n') : of('n').a
 /// Definition, QueueState.
 inline Bytes definition(uint64_t queue) { return of('d', {queue}); }
 inline Bytes state(uint64_t queue) { return of('s', {queue}); }
-/// The time of its arrival in microseconds as a varint, and the message. It stays until it is acknowledged.
-inline Bytes messages(uint64_t queue) { return of('m', {queue}); }
+/// With a queue and a place: the time of a message's arrival in microseconds as a varint, and the message. It stays
+/// until it is acknowledged or packed.
+inline constexpr char lone_message = 'm';
+/// With a queue and the place of its last message: Pack; the values of its messages, each with its size.
+inline constexpr char pack = 'k', pack_content = 'b';
+inline Bytes messages(uint64_t queue) { return of(lone_message, {queue}); }
 inline Bytes message(uint64_t queue, const proto::Place& place) {
   return with_place(messages(queue), place.priority(), place.sequence());
 }

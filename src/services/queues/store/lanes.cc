@@ -41,7 +41,7 @@ Result<Front> Queues::stored_front(const Queue& queue, const proto::Place& place
 /// Of a message that has returned, or waits in its group.
 Result<Front> Queues::front_at(const Queue& queue, BytesView at, BytesView past) const {
   const proto::Place place = key::place_in(at);
-  TRY(const Bytes value, records_.get_existing(key::message(queue.id(), place)));
+  TRY(const Bytes value, records_.messages().get(Messages::Position::of(queue.id(), place)));
   TRY(Front front, stored_front(queue, place, value));
   front.has_returned = true;
   front.past = Past::decode(past);
@@ -83,15 +83,17 @@ Result<Front> Queues::first_undelivered(Queue& queue, uint32_t priority) const {
   if (upcoming.empty() || !is_head(upcoming.back())) {
     upcoming.clear();
     const uint64_t wanted = std::min(read_ahead_max, lane.tail() - lane.head());
-    const Bytes messages = key::messages(queue.id());
+    proto::Place place;
+    place.set_priority(priority);
+    place.set_sequence(lane.head());
     size_t bytes = 0;
-    TRY_STATUS(
-        records_.scan(messages, key::with_place(messages, priority, lane.head()), [&](BytesView at, BytesView value) {
-          Result<Front> read = stored_front(queue, key::place_in(at), value);
-          if (read) upcoming.push_back(std::move(*read));
-          bytes += value.size();
-          return read && upcoming.size() < wanted && bytes < read_ahead_bytes;
-        }));
+    TRY_STATUS(records_.messages().scan(Messages::Position::of(queue.id(), place), [&](uint64_t at, BytesView value) {
+      place.set_sequence(at);
+      Result<Front> read = stored_front(queue, place, value);
+      if (read) upcoming.push_back(std::move(*read));
+      bytes += value.size();
+      return read && upcoming.size() < wanted && bytes < read_ahead_bytes;
+    }));
     std::ranges::reverse(upcoming);
   }
   if (upcoming.empty() || !is_head(upcoming.back()))

@@ -104,7 +104,7 @@ Status Queues::add_lease(Queue& queue, const Front& front, uint64_t lease_ms, pr
 /// Notes the message's arrival in the lease.
 Status Queues::add_leased(const Queue& queue, proto::Lease& lease, proto::Outcome& outcome) const {
   const proto::Held& held = lease.held();
-  TRY(const Bytes value, records_.get_existing(key::message(queue.id(), held.place())));
+  TRY(const Bytes value, records_.messages().get(Messages::Position::of(queue.id(), held.place())));
   const StoredMessage stored = StoredMessage::in(value);
   proto::Leased& leased = *outcome.add_leased();
   leased.mutable_handle()->set_generation(queue.state.generation());
@@ -124,7 +124,7 @@ Status Queues::put_lease(Queue& queue, proto::Lease lease, uint64_t lease_ms) {
   lease.set_until_us(effects_.time().us + static_cast<int64_t>(lease_ms) * 1000);
   TRY(const uint64_t number, schedule(queue, proto::Schedule::LEASES, lease.until_us(), at));
   lease.set_number(number);
-  return records_.put(std::move(at), lease.SerializeAsString());
+  return records_.put(at, lease.SerializeAsString());
 }
 
 /// The present lease of the handle's message, which may be a later one.
@@ -163,7 +163,7 @@ Result<proto::Outcome::LeaseChange> Queues::change_lease(Queue& queue,
     const bool is_latest = lease->held().failures() + 1 == handle.deliveries();
     if (lease->arrival_us() != handle.arrival_us() || (must_be_latest && !is_latest)) return proto::Outcome::ENDED;
   } else {
-    TRY(const auto message, records_.get(key::message(queue.id(), handle.place())));
+    TRY(const auto message, records_.messages().find(Messages::Position::of(queue.id(), handle.place())));
     if (!message) return proto::Outcome::GONE;
     if (StoredMessage::in(*message).arrival_us != handle.arrival_us()) return proto::Outcome::ENDED;
     if (defects_.has(defect::ignore_late_deletes)) return proto::Outcome::DONE;

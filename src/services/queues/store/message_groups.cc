@@ -26,7 +26,7 @@ bool precedes(const proto::Place& a, const proto::Place& b) {
 
 /// Afterwards the group hands on what it can.
 Status Queues::change_group(Queue& queue, const Bytes& name, const ChangeGroup& change) {
-  Bytes at = queue.extra(key::message_group) + name;
+  const Bytes at = queue.extra(key::message_group) + name;
   TRY(const auto stored, records_.get(at));
   TRY(auto group, parsed<proto::MessageGroup>(stored.value_or("")));
   TRY_STATUS(change(group));
@@ -42,9 +42,9 @@ Status Queues::change_group(Queue& queue, const Bytes& name, const ChangeGroup& 
       TRY_STATUS(offer(queue, group, first.place, first.past));
     }
   }
-  if (is_empty(group)) return records_.erase(std::move(at));
+  if (is_empty(group)) return records_.erase(at);
   queue.state.set_has_extras(true);
-  return records_.put(std::move(at), group.SerializeAsString());
+  return records_.put(at, group.SerializeAsString());
 }
 
 Status Queues::offer(Queue& queue, proto::MessageGroup& group, const proto::Place& place, const Past& past) {

@@ -4,6 +4,7 @@
 
 #include "engine/base/defects.h"
 #include "engine/base/time.h"
+#include "engine/cluster/feature_level.h"
 #include "services/queues/store/records.h"
 
 namespace asterism::queues {
@@ -17,6 +18,7 @@ class Queues {
   class Effects {
    public:
     virtual WallTime time() const = 0;
+    virtual FeatureLevel level() const = 0;
     /// The holder has new deliveries, or is dropped; the queue has no purged messages any more, or a front.
     virtual void wake(BytesView subject) = 0;
     virtual Status run_at(BytesView name, WallTime time, const proto::Command& command) = 0;
@@ -75,6 +77,7 @@ class Queues {
   Status note_original(Queue& queue, const Message& message, int64_t arrival_us, proto::Outcome& outcome);
   Result<bool> delay(Queue& queue, const Message& message, const Bytes& value);
   Status append(Queue& queue, const Message& message, Bytes value);
+  Status pack_backlog(Queue& queue, const proto::Place& place, size_t value_bytes);
 
   // lanes.cc: the ready messages.
   void count_backlog(int64_t bytes);

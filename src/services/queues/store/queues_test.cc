@@ -42,6 +42,7 @@ class Replica : Queues::Effects {
   std::vector<proto::Command> sent;
   std::optional<uint32_t> unreachable_group;  // its outbox is full
   size_t timers_run = 0;
+  FeatureLevel feature_level = newest_feature_level;
 
  private:
   void run_timers() {
@@ -53,6 +54,7 @@ class Replica : Queues::Effects {
     }
   }
   WallTime time() const override { return {now_us_}; }
+  FeatureLevel level() const override { return feature_level; }
   void wake(BytesView) override {}
   Status run_at(BytesView name, WallTime time, const proto::Command& command) override {
     timers_[Bytes(name)] = {time.us, command};
@@ -695,6 +697,76 @@ TEST(QueueStoreAtRandom, ARestartChangesNothingAndNothingIsLeftInTheEnd) {
     EXPECT_EQ(steady.queues->records().head().backlog_bytes(), 0u) << "seed " << seed;
     EXPECT_EQ(steady.map.size(), 1u) << "seed " << seed;
   }
+}
+
+/// What both replicas tell, without the fields by which one of them packs.
+Bytes without_packing(Result<proto::Outcome> outcome) {
+  if (!outcome) return outcome.error().message;
+  for (proto::Lane& lane : *outcome->mutable_queue()->mutable_state()->mutable_lanes()) {
+    lane.clear_unpacked();
+    lane.clear_unpacked_bytes();
+  }
+  return outcome->SerializeAsString();
+}
+
+Bytes all_browsed(const Replica& replica, BytesView queue) {
+  proto::Question question;
+  *question.mutable_queue() = about(queue).queue();
+  question.mutable_browse()->set_with_delayed(true);
+  Bytes all;
+  for (auto page = replica.queues->answer(question); page && *page; page = replica.queues->answer(question)) {
+    for (const Bytes& message : (*page)->messages()) all += message;
+    if (!(*page)->has_rest()) break;
+    *question.mutable_browse() = (*page)->rest();
+  }
+  return all;
+}
+
+TEST(QueueStoreAtRandom, PacksChangeNoOutcomeAndNoDelivery) {
+  size_t most_packs = 0;
+  for (uint32_t seed = 1; seed <= 12; ++seed) {
+    std::mt19937 random(seed);
+    Replica packing, plain;
+    // The backlog of an earlier release is followed by packs.
+    packing.feature_level = plain.feature_level = packs_feature_level - 1;
+    std::vector<proto::Handle> handles;
+    constexpr uint64_t holder = 1;
+    const auto take = [&](const proto::Command& command) {
+      const Result<proto::Outcome> outcome = packing.take(command);
+      ASSERT_EQ(without_packing(outcome), without_packing(plain.take(command))) << "seed " << seed;
+      for (int i = 0; outcome && i < outcome->leased_size(); ++i) handles.push_back(outcome->leased(i).handle());
+    };
+    take(opening(holder));
+    for (uint64_t step = 1; step <= 500; ++step) {
+      proto::Command command = random() % 3 < seed % 3 ? random_addition(random, holder, step, handles)
+                                                       : random_command(random, holder, step, plain.queues->records());
+      if (command.has_enqueue()) {
+        const Bytes given = command.enqueue().messages(0);
+        Message message = Message::decode(given).value();
+        for (int i = 0; i < 20; ++i) {
+          const Bytes body = fmt::format("{} {} {}", step, i, Bytes(random() % 12'000, 'x'));
+          message.body = body;
+          command.mutable_enqueue()->add_messages(message.encode());
+        }
+      }
+      take(command);
+      for (Replica* each : {&packing, &plain}) each->pass(static_cast<int64_t>(step % 7));
+      if (step == 50) packing.feature_level = packs_feature_level;
+      if (step % 37 == 0) packing.restart();
+      if (step % 25 != 0) continue;
+      proto::Question deliveries;
+      deliveries.set_holder(holder);
+      deliveries.set_deliveries_after(0);
+      const auto delivered = [&](const Replica& replica) {
+        return replica.queues->answer(deliveries).value().value_or(proto::Answer()).SerializeAsString();
+      };
+      ASSERT_TRUE(delivered(packing) == delivered(plain)) << "seed " << seed;
+      for (const char* queue : {"a", "b", "c"}) ASSERT_TRUE(all_browsed(packing, queue) == all_browsed(plain, queue));
+      most_packs = std::max(most_packs, packing.queues->records().first_pairs(key::of(key::pack), "", 100)->size());
+      ASSERT_TRUE(plain.queues->records().first_pairs(key::of(key::pack), "", 1)->empty());
+    }
+  }
+  EXPECT_GT(most_packs, 20u);
 }
 
 TEST_F(QueueStore, DeadLettersForAFullOutboxWaitInOrderAndHoldUpNoOthers) {

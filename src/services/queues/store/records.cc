@@ -95,6 +95,7 @@ Status Records::load() {
   queues_.clear();
   ids_.clear();
   holders_.clear();
+  messages_.forget();
   TRY(const auto head, get(key::head()));
   TRY(head_, parsed<proto::Head>(head.value_or("")));
   TRY(const Pairs stored, first_pairs(key::holders(), "", SIZE_MAX));
@@ -194,10 +195,9 @@ Status Records::erase_queue(Queue& queue) {
 
 Status Records::save_queue(Queue& queue) {
   for (const ConsumerId id : std::exchange(queue.changed_consumers_, {})) {
-    Bytes at = key::consumer(queue.id(), id.holder, id.number);
+    const Bytes at = key::consumer(queue.id(), id.holder, id.number);
     const auto found = queue.consumers_.find(id);
-    TRY_STATUS(found != queue.consumers_.end() ? put(std::move(at), found->second.SerializeAsString())
-                                               : erase(std::move(at)));
+    TRY_STATUS(found != queue.consumers_.end() ? put(at, found->second.SerializeAsString()) : erase(at));
   }
   return put(key::state(queue.id()), queue.state.SerializeAsString());
 }
@@ -219,10 +219,6 @@ Result<Bytes> Records::get_existing(BytesView at) const {
   if (!stored) return fail(ErrorCode::corrupt, "a group of queues lacks its record {}", to_hex(at));
   return std::move(*stored);
 }
-
-Status Records::put(Bytes at, Bytes value) { return map_.write(std::move(at), std::move(value)); }
-
-Status Records::erase(Bytes at) { return map_.write(std::move(at), std::nullopt); }
 
 Status Records::scan(const Bytes& prefix, BytesView from, const OrderedMap::Visit& visit) const {
   Bytes end = prefix;

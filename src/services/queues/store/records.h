@@ -8,7 +8,7 @@
 #include "services/queues/message/message.h"
 #include "services/queues/message/parse.h"
 #include "services/queues/message/selector.h"
-#include "services/queues/store/keys.h"
+#include "services/queues/store/messages.h"
 
 namespace asterism::queues {
 
@@ -95,7 +95,7 @@ uint64_t count_in(const proto::QueueState& state, proto::Schedule::Kind schedule
 class Records {
  public:
   /// The map must outlive it.
-  explicit Records(OrderedMap& map) : map_(map) {}
+  explicit Records(OrderedMap& map) : map_(map), messages_(map) {}
   Status load();
 
   const proto::Head& head() const { return head_; }
@@ -118,6 +118,9 @@ class Records {
   Status erase_queue(Queue& queue);
   const std::set<uint64_t>& changed_queues() const { return changed_queues_; }
 
+  Messages& messages() { return messages_; }
+  const Messages& messages() const { return messages_; }
+
   Status save();
 
   Result<std::optional<Bytes>> get(BytesView key) const { return map_.get(key); }
@@ -128,8 +131,10 @@ class Records {
     TRY(const Bytes stored, get_existing(key));
     return parsed<Proto>(stored);
   }
-  Status put(Bytes key, Bytes value);
-  Status erase(Bytes key);
+  Status put(BytesView key, Bytes value) { return map_.write(key, std::move(value)); }
+  /// The record does not exist.
+  Status add(BytesView key, Bytes value) { return map_.add(key, std::move(value)); }
+  Status erase(BytesView key) { return map_.write(key, std::nullopt); }
   /// Visits the keys with the prefix, from `from` on if that is later.
   Status scan(const Bytes& prefix, BytesView from, const OrderedMap::Visit& visit) const;
   using Pairs = std::vector<std::pair<Bytes, Bytes>>;
@@ -139,6 +144,7 @@ class Records {
   Status save_queue(Queue& queue);
 
   OrderedMap& map_;
+  Messages messages_;
   proto::Head head_;
   bool head_changed_ = false;
   std::map<uint64_t, proto::Holder> holders_;
@@ -152,7 +158,7 @@ class Records {
 Bytes encode_number(uint64_t number);
 inline uint64_t decode_number(BytesView stored) { return ByteReader(stored).varint(); }
 
-/// The value of key::message.
+/// The value of a message in Messages.
 struct StoredMessage {
   int64_t arrival_us = 0;
   BytesView encoded{};

@@ -62,7 +62,7 @@ Status Queues::run_due(Queue& queue) {
 }
 
 Status Queues::run_scheduled(Queue& queue, proto::Schedule::Kind kind, Bytes value) {
-  if (kind == proto::Schedule::FORGOTTEN) return records_.erase(std::move(value));
+  if (kind == proto::Schedule::FORGOTTEN) return records_.erase(value);
   if (kind == proto::Schedule::LEASES) {
     TRY(const auto lease, records_.read<proto::Lease>(value));
     return end_lease(queue, lease.held(), proto::Command::Settle::REQUEUE);

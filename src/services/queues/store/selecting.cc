@@ -9,7 +9,7 @@ constexpr uint64_t looked_at_in_a_step = 16;
 Result<bool> Queues::matches(Queue& queue, const Bytes& selector, const proto::Place& place) const {
   if (selector.empty()) return true;
   TRY(const Selector* compiled, queue.selector(selector));
-  TRY(const Bytes value, records_.get_existing(key::message(queue.id(), place)));
+  TRY(const Bytes value, records_.messages().get(Messages::Position::of(queue.id(), place)));
   TRY(const Message message, Message::decode(StoredMessage::in(value).encoded));
   return compiled->matches(message);
 }
@@ -31,13 +31,12 @@ Result<Queues::Seen> Queues::look_for_match(Queue& queue, const proto::Consumer&
   TRY(const Selector* selector, queue.selector(consumer.selector()));
   const proto::Lane& lane = queue.state.lanes(static_cast<int>(priority));
   const uint64_t first_ready = lane.returned() > 0 ? lane.returned_from() : lane.head();
-  const Bytes messages = key::messages(queue.id());
-  const Bytes from =
-      key::with_place(messages, priority, std::max(consumer.cursors(static_cast<int>(priority)), first_ready));
+  const uint64_t cursor = consumer.cursors(static_cast<int>(priority));
+  const Messages::Position from{
+      .queue = queue.id(), .priority = static_cast<uint8_t>(priority), .sequence = std::max(cursor, first_ready)};
   Seen seen{.end = lane.tail()};
   uint64_t looked_at = 0;
-  TRY_STATUS(records_.scan(messages + static_cast<char>(priority), from, [&](BytesView at, BytesView value) {
-    const uint64_t sequence = key::last_number(at);
+  TRY_STATUS(records_.messages().scan(from, [&](uint64_t sequence, BytesView value) {
     if (sequence >= lane.tail()) return false;
     const Result<Message> message = Message::decode(StoredMessage::in(value).encoded);
     seen.has_match = message && selector->matches(*message);
