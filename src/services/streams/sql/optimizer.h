@@ -19,6 +19,9 @@ Plan prune_columns(Plan plan);
 /// Merges adjacent maps and adjacent unions, and drops the operators and inputs that nothing reads.
 Plan merge_operators(Plan plan, Budget& budget);
 
+/// Leaves one of the operators that compute the same from the same sources. It comes after optimize(), because no
+/// condition moves through an operator with several readers.
+Plan share_operators(Plan plan);
 /// Sets Input::prefix of the input that reads `relation`, a table or a materialized view.
 void find_prefix(Plan& plan, const Relation& relation);
 

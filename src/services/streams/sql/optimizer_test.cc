@@ -43,6 +43,28 @@ TEST_F(SqlOptimizer, RowNumbersBecomeLimits) {
   EXPECT_EQ(plan_for("SELECT * FROM (SELECT a, b, c FROM " + numbered + ") r").operators.size(), 1);
 }
 
+TEST_F(SqlOptimizer, ComputesEqualSubplansOnce) {
+  const std::string sums = "(SELECT a, sum(d) FROM u GROUP BY a)";
+  const std::string greatest = "SELECT a FROM " + sums + " s WHERE sum = (SELECT max(sum) FROM " + sums + " m)";
+  EXPECT_EQ(all_of_kind<op::Aggregate>(plan_for(greatest)).size(), 2);
+  check(greatest, "2; null");
+  check("SELECT count(*) FROM " + sums + " x JOIN " + sums + " y USING (sum)", "6");
+}
+
+TEST_F(SqlOptimizer, SharesNoConstantsThatPrintDifferently) {
+  check("SELECT a * 1.0 FROM t WHERE a = 1 UNION ALL SELECT a * 1.00 FROM t WHERE a = 1", "1.0; 1.00");
+  check("SELECT x::text, y::text FROM (VALUES (0::float8), (0)) l (x), (VALUES ('-0'::float8), (0)) r (y)",
+        "0,-0; 0,-0; 0,0; 0,0");
+  check("SELECT interval '1 day' FROM t WHERE a = 1 UNION ALL SELECT interval '24 hours' FROM t WHERE a = 1",
+        "24:00:00; 1 day");
+}
+
+TEST_F(SqlOptimizer, MovesConditionsIntoEqualPartsOfAPlainView) {
+  const std::string shares = "SELECT a, 6 / (a - 1) AS share FROM t";
+  check("CREATE VIEW twice AS " + shares + " UNION ALL " + shares, "");
+  check("SELECT share FROM twice WHERE a = 3", "3; 3");
+}
+
 TEST_F(SqlOptimizer, FindsPrefixes) {
   check("CREATE TABLE k (v text, x int2, y text, PRIMARY KEY (y, x)); CREATE VIEW v AS SELECT * FROM k", "");
   const auto prefix = [&](std::string_view sql) { return plan_for(sql).inputs.at(0).prefix; };
