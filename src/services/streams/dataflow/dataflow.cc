@@ -25,6 +25,14 @@ bool needs_large_waves(const Operator& computed) {
   return top != nullptr && (top->offset > few_rows || (top->limit ? *top->limit > few_rows : top->is_numbered));
 }
 
+/// Whether it pairs each left row with several constant rows, as hop() does.
+bool multiplies_left_rows(const Plan& plan, const Operator& computed) {
+  const auto* join = std::get_if<op::Join>(&computed.does);
+  if (join == nullptr || !join->left_keys.empty()) return false;
+  const auto* values = std::get_if<op::Values>(&plan.operators[join->right].does);
+  return values != nullptr && values->rows.size() > 1;
+}
+
 /// Takes one step's changes through the operators, in their order.
 class PlanStep {
  public:
@@ -100,6 +108,7 @@ class PlanStep {
     Yield& yield = yields_[place];
     yield.has_ended = std::ranges::all_of(sources, [&](uint32_t source) { return yields_[source].has_ended; });
     yield.owned.keeps_order = traits_[place].only_appends && appends_in_waves(plan_.operators[place]);
+    if (multiplies_left_rows(plan_, plan_.operators[place])) merge_equal_rows(yields_[sources[0]]);
     Feeds feeds;
     for (const uint32_t source : sources) feeds.push_back({.source = source_at(source), .movable = movable_at(source)});
     if (std::ranges::any_of(sources, [&](uint32_t source) { return yields_[source].owned.spilled != nullptr; })) {
@@ -111,6 +120,13 @@ class PlanStep {
     yield.changes = yield.owned.held;
     for (const uint32_t source : sources) finish_reading(yields_[source]);
     return {};
+  }
+
+  /// The changes of an input, and those in a file, stay as they are.
+  static void merge_equal_rows(Yield& yield) {
+    if (yield.owned.held.empty()) return;
+    consolidate(yield.owned.held);
+    yield.changes = yield.owned.held;
   }
 
   /// Gives the operator one source after the other, each in as many waves as it needs. To the operator each wave is a

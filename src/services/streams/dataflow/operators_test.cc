@@ -100,6 +100,17 @@ TEST(JoinCost, AStreamJoinedWithValuesIsNotStored) {
   EXPECT_EQ(view.last.rows.size(), size_t{many});
 }
 
+TEST(JoinCost, EqualRowsMeetValuesOnce) {
+  PlanBuilder builder;
+  builder.join(
+      {.left = builder.map({.from = builder.scan(two_integers), .outputs = {column_at(0)}}),
+       .right = builder.add({.does = op::Values{.rows = {integers({1}), integers({2})}}, .types = {Type::int8}})});
+  View view(builder.plan);
+  ASSERT_TRUE(view.step({numbered_rows(2)}));
+  EXPECT_EQ(view.last.rows.size(), 4U);
+  EXPECT_EQ(view.rows.at("1|2"), many / 2);
+}
+
 TEST(JoinLimits, ARowWithManyMatchesEndsEarly) {
   View view(join_plan(JoinKind::inner));
   ASSERT_TRUE(view.step({{}, numbered_rows(1)}));

@@ -220,6 +220,46 @@ TEST_F(Step, CountsBadRecordsLateRowsAndErrorsThatPass) {
   EXPECT_EQ(progress("v").late_rows(), 1u);
 }
 
+/// The rows of a view that has the start and the count of each hopping window, by the definition of those windows.
+std::string counts_in_windows(const std::vector<Value>& seconds, int64_t slide, int64_t size) {
+  std::string text;
+  for (int64_t start = -100 * slide; start < 100; start += slide) {
+    const auto count = std::ranges::count_if(seconds, [&](const Value& second) {
+      return !is_null(second) && std::get<int64_t>(second) >= start && std::get<int64_t>(second) < start + size;
+    });
+    if (count > 0) text += fmt::format("{}{},{}", text.empty() ? "" : "; ", start, count);
+  }
+  return text;
+}
+
+TEST(StepOfWindows, CountsAsTheirDefinitionSaysWhileRowsComeAndGo) {
+  std::mt19937 random(3);
+  for (const auto& [slide, size] : {std::pair{2, 10}, {4, 10}, {3, 7}, {5, 5}, {6, 4}, {7, 1}}) {
+    TestFlow flow;
+    flow.define(
+        fmt::format("CREATE TABLE t (second int8); CREATE VIEW timed AS SELECT to_timestamp(second) AS at FROM t;"
+                    "CREATE MATERIALIZED VIEW counts AS SELECT extract(epoch FROM window_start)::int8, count(*) "
+                    "FROM hop(timed, at, '{} s', '{} s') GROUP BY 1",
+                    slide, size));
+    flow.settle();
+    std::vector<Value> seconds;  // before and after 1970
+    for (int round = 0; round < 60; ++round) {
+      Changes changes;
+      std::ranges::shuffle(seconds, random);
+      for (size_t left = random() % (seconds.size() + 1); left > 0; --left) {
+        changes.push_back({.row = {seconds.back()}, .weight = -1});
+        seconds.pop_back();
+      }
+      for (size_t left = 1 + random() % 20; left > 0; --left) {
+        seconds.push_back(random() % 10 == 0 ? Value() : Value(static_cast<int64_t>(random() % 40) - 20));
+        changes.push_back({.row = {seconds.back()}});
+      }
+      ASSERT_EQ(flow.write("t", changes), "ok");
+      ASSERT_EQ(flow.rows("counts"), counts_in_windows(seconds, slide, size)) << slide << " " << size << " " << round;
+    }
+  }
+}
+
 TEST_F(Step, PutsOnlyAStepsNetChangesIntoTheOutbox) {
   define(
       "CREATE TABLE t (k int8, v int8);"

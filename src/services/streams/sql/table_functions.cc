@@ -1,4 +1,6 @@
 // The functions of the FROM clause: generate_series, tumble, hop, errors and changes.
+#include <numeric>
+
 #include "services/streams/dataflow/dataflow.h"
 #include "services/streams/sql/binder.h"
 #include "services/streams/sql/tokens.h"
@@ -167,9 +169,14 @@ SqlResult<Expression> time_argument(Context& context, const Table& table, const 
                                       name.name, name_of(time.type)));
 }
 
+SqlResult<Expression> start_of_bin(Context& context, const Expression& time, int64_t length_us) {
+  constexpr int64_t year_1970_us = -946'684'800'000'000;
+  return apply_function(context, "date_bin",
+                        list_of(length_constant(length_us), time, constant(time.type, year_1970_us)));
+}
+
 /// tumble() is a hop() whose slide is its size.
 SqlResult<Table> bind_windows(Context& context, const TableCall& call) {
-  constexpr int64_t year_1970_us = -946'684'800'000'000;
   const bool hops = call.name == "hop";
   if (call.arguments.size() != (hops ? 4 : 3))
     return wrong_arguments(call, hops ? "relation, time column, slide, size" : "relation, time column, size");
@@ -184,10 +191,16 @@ SqlResult<Table> bind_windows(Context& context, const TableCall& call) {
                      windows_per_row_max);
 
   Graph& graph = context.graph;
-  TRY(Expression start,
-      apply_function(context, "date_bin", list_of(length_constant(slide), time, constant(time.type, year_1970_us))));
+  TRY(Expression start, start_of_bin(context, time, slide));
+  // No window begins or ends within a pane, so its start stands for the times of all its rows.
+  TRY(Expression pane, start_of_bin(context, time, std::gcd(slide, size)));
   Expressions conditions;
   if (hops) {
+    // The rows of one pane lose their times before the join, which then takes those that are equal as one.
+    const uint32_t width = graph.width(table.rows);
+    table.rows = graph.extend(table.rows, list_of(start, pane));
+    start = column_at(width, time.type);
+    pane = column_at(width + 1, time.type);
     std::vector<Row> offsets;
     for (int64_t i = 0; i < count; ++i) offsets.push_back({length_constant(i * slide).value});
     TRY(start, apply_operator(context, "-", list_of(start, column_at(graph.width(table.rows), Type::interval))));
@@ -197,7 +210,7 @@ SqlResult<Table> bind_windows(Context& context, const TableCall& call) {
   TRY(const Expression end, apply_operator(context, "+", list_of(start, length_constant(size))));
   // The earliest window may end before the row's time.
   if (size % slide != 0) {
-    TRY(conditions.emplace_back(), apply_comparison(context, "<", time, end));
+    TRY(conditions.emplace_back(), apply_comparison(context, "<", pane, end));
   }
   Expressions outputs = columns_at(types_of(table.columns));
   append_all(outputs, list_of(start, end));
