@@ -254,6 +254,31 @@ def test_a_view_starts_from_the_stored_rows_of_views_in_other_flows(cluster, sql
     sql("DROP TABLE pence, factor CASCADE")
 
 
+def test_the_rows_of_a_view_that_only_appends_are_looked_up_copied_and_restored(tmp_path):
+    # Some numbers are in several waves, and the last rows are too few for a block.
+    waves = [range(0, 12_000, 2), range(6000, 9000, 3), [5, 6000, 20_000]]
+    rows = sorted((number, "x" * 100) for wave in waves for number in wave)
+
+    def check(sql):
+        assert sql("SELECT * FROM entries ORDER BY 1") == rows
+        counts = [sql("SELECT count(*) FROM entries WHERE n = %s", number) for number in (0, 5, 7, 6000, 6006, 11_998, 20_000)]
+        assert counts == [[(count,)] for count in (1, 1, 0, 3, 2, 1, 1)]
+
+    with Cluster(tmp_path / "first", 1, OTHER_PORT_OFFSET) as first, Sql(first) as sql:
+        sql("CREATE TABLE factor (f int); INSERT INTO factor VALUES (2)")
+        sql("CREATE TABLE journal (n int, pad text) WITH (topic = 'journal'); CREATE MATERIALIZED VIEW entries AS TABLE journal")
+        for wave in waves:
+            produce(first, "journal", ({"n": number, "pad": "x" * 100} for number in wave))
+            sql("REFRESH MATERIALIZED VIEW entries")
+        check(sql)
+        sql("CREATE MATERIALIZED VIEW doubled AS SELECT sum(n * f) FROM entries, factor")
+        assert sql("TABLE doubled") == [(2 * sum(number for number, _ in rows),)]
+        must(first, "backup", tmp_path / "saved")
+    with Cluster(tmp_path / "second", 1, OTHER_PORT_OFFSET) as second, Sql(second) as sql:
+        must(second, "restore", tmp_path / "saved")
+        check(sql)
+
+
 def test_a_refill_that_would_lose_history_is_refused_unless_the_view_has_failed(cluster, sql, tmp_path):
     topic = sum_of_hundred(cluster, sql, "coins")
     put(cluster, tmp_path, "/rate.csv", b"rate\n1\n")

@@ -29,8 +29,10 @@ inline Bytes progress(StoreId store) { return numbered(Bytes(all_progress), stor
 /// proto::SinkState.
 inline Bytes sink(StoreId store) { return numbered("k", store); }
 
-/// The prefix of the next four.
+/// The prefix of the next five.
 inline Bytes data(StoreId store) { return numbered("d", store); }
+/// Followed by the last row of a block: see row_blocks.h. They come before the store's other data.
+inline Bytes blocks(StoreId store) { return data(store) + 'b'; }
 /// Followed by the key of a row, and of an error: see row_list.h.
 inline Bytes rows(StoreId store) { return data(store) + 'r'; }
 inline Bytes errors(StoreId store) { return data(store) + 'e'; }
@@ -39,6 +41,14 @@ inline Bytes state(StoreId store) { return data(store) + 's'; }
 /// Followed by the number of a proto::Outgoing.
 inline Bytes outbox(StoreId store) { return data(store) + 'o'; }
 inline Bytes outgoing(StoreId store, uint64_t number) { return numbered(outbox(store), number); }
+
+/// None for a key that does not begin with data().
+inline std::optional<StoreId> store_of_data(BytesView key) {
+  ByteReader in(key);
+  const bool is_data = in.raw(1) == "d";
+  const StoreId store = in.u64_be();
+  return is_data && !in.failed() ? std::optional(store) : std::nullopt;
+}
 
 /// Of the prefixes rows() and errors().
 inline constexpr size_t row_prefix_bytes = 10;

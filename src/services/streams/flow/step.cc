@@ -15,7 +15,7 @@ SqlResult<StepResult> try_step(const StepOrder& order, const std::optional<SqlEr
   } else {
     TRY(result.outcomes, take_writes(order, refusal, state));
   }
-  TRY(result.published, state.finish(order.now));
+  TRY(result.published, state.finish({.now = order.now, .writes_blocks = order.writes_blocks}));
   result.parts = state.overlay.parts(order.part_bytes);
   return result;
 }

@@ -55,6 +55,8 @@ struct StepOrder {
   Writers writers{};
   /// Then it only deletes: it fills no view, and refuses writes that add rows.
   bool lacks_disk = false;
+  /// Every node can read blocks of rows.
+  bool writes_blocks = false;
   /// Rows in one wave: fewer after a wave has passed a limit.
   size_t wave_rows = wave_rows_max;
   size_t part_bytes = step_part_bytes;

@@ -3,6 +3,7 @@
 #include <deque>
 
 #include "services/streams/flow/layout.h"
+#include "services/streams/flow/row_blocks.h"
 #include "services/streams/flow/row_list.h"
 #include "services/streams/source/record_decoder.h"
 
@@ -138,7 +139,7 @@ class SourceStep {
       return row.has_value();
     };
     state_.blame(*reader.view);
-    TRY_STATUS(state_.overlay.scan(prefix + reader.progress().scanned_to(), layout::end_of(prefix), take));
+    TRY_STATUS(scan_unpacked(state_.overlay, prefix + reader.progress().scanned_to(), layout::end_of(prefix), take));
     TRY_STATUS(decoded);
     reader.progress().set_is_read(!next);
     reader.progress().set_scanned_to(next.value_or(""));
@@ -289,14 +290,15 @@ class SourceStep {
       if (!state_.schema.is_dropped(store)) continue;
       std::vector<OrderedMap::Change> removals;
       const auto is_full = [&] { return keys >= keys_max || bytes >= order_.bytes_wanted(); };
-      const Bytes data = layout::data(store);
-      TRY_STATUS(state_.overlay.scan(std::max(data, progress.cleared_to()), layout::end_of(data),
-                                     [&](BytesView key, BytesView) {
-                                       removals.push_back({.key = Bytes(key), .value = std::nullopt});
-                                       ++keys;
-                                       bytes += key.size();
-                                       return !is_full();
-                                     }));
+      const Bytes data = layout::data(store), blocks = layout::blocks(store);
+      const auto remove = [&](BytesView key, BytesView value) {
+        removals.push_back({.key = Bytes(key), .value = std::nullopt});
+        ++keys;
+        // Reading a block takes as long as reading many keys.
+        bytes += key.size() + (key.starts_with(blocks) ? value.size() : 0);
+        return !is_full();
+      };
+      TRY_STATUS(state_.overlay.scan(std::max(data, progress.cleared_to()), layout::end_of(data), remove));
       proto::Progress left;
       if (is_full()) left.set_cleared_to(removals.back().key);
       removals.push_back({.key = layout::sink(store), .value = std::nullopt});

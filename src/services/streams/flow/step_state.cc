@@ -6,6 +6,7 @@
 #include "services/streams/flow/layout.h"
 #include "services/streams/flow/limits.h"
 #include "services/streams/flow/outbox.h"
+#include "services/streams/flow/row_blocks.h"
 #include "services/streams/flow/row_list.h"
 
 namespace asterism::streams {
@@ -14,6 +15,17 @@ static SortedWeights sorted(const StepState::Weights& weights) {
   SortedWeights all(weights.begin(), weights.end());
   std::ranges::sort(all, {}, &SortedWeights::value_type::first);
   return all;
+}
+
+static SqlResult<int64_t> total_after(int64_t total, const SortedWeights& changes) {
+  for (const auto& [row, weight] : changes)
+    if (__builtin_add_overflow(total, weight, &total))
+      return sql_error(sqlstate::program_limit_exceeded, "the view has too many rows");
+  return total;
+}
+
+static SqlStatus retracts_missing_row() {
+  return sql_error(sqlstate::data_corrupted, "the view retracts a row that it does not have");
 }
 
 StepState::StepState(const Schema& of, uint32_t flow, const OrderedMap& snapshot, const AllProgress& stored,
@@ -122,22 +134,26 @@ void StepState::fail_view(Stored& view, std::string reason) {
       fail_view(other, fmt::format("it reads view {}, which has failed", failed.name));
 }
 
-/// Returns by how much the sum of all weights has changed.
-SqlResult<int64_t> StepState::store_weights(const Bytes& prefix, const SortedWeights& weights) {
-  int64_t sum = 0;
+SqlStatus StepState::store_weights(const Bytes& prefix, const SortedWeights& weights) {
   for (const auto& [row, change] : weights) {
     Bytes key;
     key.reserve(prefix.size() + row.size());
     key.append(prefix).append(row);
     TRY(const std::optional<Bytes> before, overlay.get(key));
     int64_t weight = before ? static_cast<int64_t>(ByteReader(*before).varint()) : 0;
-    if (__builtin_add_overflow(weight, change, &weight) || __builtin_add_overflow(sum, change, &sum))
+    if (__builtin_add_overflow(weight, change, &weight))
       return sql_error(sqlstate::program_limit_exceeded, "a row has too many copies");
-    if (weight < 0) return sql_error(sqlstate::data_corrupted, "the view retracts a row that it does not have");
+    if (weight < 0) return retracts_missing_row();
     TRY_STATUS(overlay.put(std::move(key),
                            weight == 0 ? std::nullopt : std::optional(stored_value(static_cast<uint64_t>(weight)))));
   }
-  return sum;
+  return {};
+}
+
+SqlStatus StepState::store_appended(StoreId store, const SortedWeights& rows) {
+  if (std::ranges::any_of(rows, [](const auto& change) { return change.second < 0; })) return retracts_missing_row();
+  TRY(const SortedWeights others, add_to_blocks(store, rows, overlay));
+  return store_weights(layout::rows(store), others);
 }
 
 void StepState::publish(StoreId store, const SortedWeights& rows) {
@@ -156,29 +172,32 @@ Status StepState::store_progress(StoreId store, const proto::Progress& progress)
   return overlay.put(layout::progress(store), std::move(encoded));
 }
 
-SqlStatus StepState::finish_view(Stored& view, WallTime now) {
+SqlStatus StepState::finish_view(Stored& view, const Finishing& finishing) {
   const SortedWeights changes = sorted(view.rows);
-  TRY(const int64_t rows, store_weights(layout::rows(view.store()), changes));
-  TRY(const int64_t errors, store_weights(layout::errors(view.store()), sorted(view.errors)));
-  int64_t all_rows = 0;
-  if (__builtin_add_overflow(view.progress.rows(), rows, &all_rows))
-    return sql_error(sqlstate::program_limit_exceeded, "the view has too many rows");
-  view.progress.set_rows(all_rows);
-  view.progress.set_errors(view.progress.errors() + errors);
+  const SortedWeights error_changes = sorted(view.errors);
+  TRY(const int64_t rows, total_after(view.progress.rows(), changes));
+  TRY(const int64_t errors, total_after(view.progress.errors(), error_changes));
+  view.progress.set_rows(rows);
+  view.progress.set_errors(errors);
+  if (finishing.writes_blocks && view.entry->relation->only_appends)
+    TRY_STATUS(store_appended(view.store(), changes));
+  else
+    TRY_STATUS(store_weights(layout::rows(view.store()), changes));
+  TRY_STATUS(store_weights(layout::errors(view.store()), error_changes));
   if (view.entry->definition.has_sink()) {
     if (!stored_.contains(view.store())) TRY_STATUS(overlay.put(layout::sink(view.store()), Bytes()));
-    TRY_STATUS(fill_outbox(*view.entry, changes, now, view.progress, overlay));
+    TRY_STATUS(fill_outbox(*view.entry, changes, finishing.now, view.progress, overlay));
   }
   publish(view.store(), changes);
   return store_progress(view.store(), view.progress);
 }
 
-SqlResult<StepState::Published> StepState::finish(WallTime now) {
+SqlResult<StepState::Published> StepState::finish(const Finishing& finishing) {
   for (auto& [id, view] : views) {
     // A stored progress says that the view is started.
     if (!view.is_started && !view.has_failed()) continue;
     culprit_ = id;
-    TRY_STATUS(finish_view(view, now));
+    TRY_STATUS(finish_view(view, finishing));
   }
   culprit_ = 0;
   for (const auto& [store, progress] : tables_) TRY_STATUS(store_progress(store, progress));

@@ -41,6 +41,11 @@ class StepState {
   };
   /// The changes of a relation in one step, as row lists of a page's size.
   using Published = std::map<StoreId, std::vector<Bytes>>;
+  /// As in StepOrder.
+  struct Finishing {
+    WallTime now;
+    bool writes_blocks = false;
+  };
 
   /// The arguments must outlive it. `stored` is what the snapshot has.
   StepState(const Schema& schema, uint32_t flow, const OrderedMap& snapshot, const AllProgress& stored,
@@ -55,7 +60,7 @@ class StepState {
   /// Also the views that read it take no more steps.
   void fail_view(Stored& view, std::string reason);
   /// Stores rows, outboxes and progress. Errors: as pass().
-  SqlResult<Published> finish(WallTime now);
+  SqlResult<Published> finish(const Finishing& finishing);
 
   /// An estimate of the memory of the changes so far.
   size_t bytes() const { return overlay.bytes() + pending_bytes_; }
@@ -72,8 +77,9 @@ class StepState {
   SqlStatus pass_through(Stored& view, Wave& wave);
   Changes scanned_part(const Relation& relation, const Changes& changes, BytesView scanned_to) const;
   SqlStatus add_weights(Weights& weights, const Changes& changes);
-  SqlResult<int64_t> store_weights(const Bytes& prefix, const SortedWeights& weights);
-  SqlStatus finish_view(Stored& view, WallTime now);
+  SqlStatus store_weights(const Bytes& prefix, const SortedWeights& weights);
+  SqlStatus store_appended(StoreId store, const SortedWeights& rows);
+  SqlStatus finish_view(Stored& view, const Finishing& finishing);
   Status store_progress(StoreId store, const proto::Progress& progress);
   void publish(StoreId store, const SortedWeights& rows);
 

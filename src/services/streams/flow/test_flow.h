@@ -6,6 +6,7 @@
 #include "services/streams/catalog/changes.h"
 #include "services/streams/flow/layout.h"
 #include "services/streams/flow/pair_list.h"
+#include "services/streams/flow/row_blocks.h"
 #include "services/streams/flow/row_list.h"
 #include "services/streams/flow/step.h"
 #include "services/streams/sql/bind.h"
@@ -116,7 +117,7 @@ class TestFlow : public TestSchema {
   std::string rows(std::string_view name) const {
     const Bytes prefix = layout::rows(entry(name).definition.store());
     std::string text;
-    EXPECT_TRUE(map.scan(prefix, layout::end_of(prefix), [&](BytesView key, BytesView value) {
+    EXPECT_TRUE(scan_unpacked(map, prefix, layout::end_of(prefix), [&](BytesView key, BytesView value) {
       const Change stored = *read_stored_row(key.substr(prefix.size()), value);
       for (size_t i = 0; i < stored.row.size(); ++i) {
         text += i > 0 ? "," : text.empty() ? "" : "; ";
@@ -134,6 +135,7 @@ class TestFlow : public TestSchema {
   InMemoryMap map;
   std::map<RelationId, std::vector<Partition>> topics;
   bool lacks_disk = false;
+  bool writes_blocks = true;
   Defects defects;
   Writers writers;
   StepResult latest;
@@ -148,6 +150,7 @@ class TestFlow : public TestSchema {
             .defects = defects,
             .writers = writers,
             .lacks_disk = lacks_disk,
+            .writes_blocks = writes_blocks,
             .wave_rows = latest.wave_rows};
   }
 

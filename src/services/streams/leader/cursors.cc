@@ -2,32 +2,49 @@
 
 #include "engine/runtime/slices.h"
 #include "engine/runtime/timeout.h"
+#include "services/streams/flow/layout.h"
 #include "services/streams/flow/limits.h"
 #include "services/streams/flow/pair_list.h"
+#include "services/streams/flow/row_blocks.h"
 
 namespace asterism::streams {
 
 static constexpr std::string_view leader_changed = "its flow has another leader";
 
-static Result<proto::Reply::Page> scan_page(const FlowSnapshot& snapshot, const proto::KeyRange& range) {
+/// Looking for blocks costs a seek, which tables and most views are spared.
+static bool may_have_blocks(const Schema& schema, const proto::KeyRange& range) {
+  const std::optional<StoreId> store = layout::store_of_data(range.from());
+  if (!store) return false;
+  // A cursor outlives a DROP.
+  const auto entry = schema.by_store.find(*store);
+  return entry == schema.by_store.end() || entry->second->relation->only_appends;
+}
+
+static Result<proto::Reply::Page> scan_page(const FlowSnapshot& snapshot, const proto::KeyRange& range, bool unpacks) {
   proto::Reply::Page page;
   PairListWriter pairs;
-  TRY_STATUS(snapshot.map.scan(range.from(), range.to(), [&](BytesView key, BytesView value) {
+  const auto add = [&](BytesView key, BytesView value) {
     const bool is_full = pairs.unpacked_bytes() >= page_bytes;
     if (is_full)
       page.set_next(Bytes(key));
     else
       pairs.add(key, value);
     return !is_full;
-  }));
+  };
+  if (unpacks)
+    TRY_STATUS(scan_unpacked(snapshot.map, range.from(), range.to(), add));
+  else
+    TRY_STATUS(snapshot.map.scan(range.from(), range.to(), add));
   TRY_STATUS(snapshot.frozen.status());
   page.set_pairs(pairs.take());
   return page;
 }
 
-Task<Result<proto::Reply::Page>> read_page(std::shared_ptr<const FlowSnapshot> snapshot, const proto::KeyRange& range) {
+Task<Result<proto::Reply::Page>> read_page(const Flows& flows, std::shared_ptr<const FlowSnapshot> snapshot,
+                                           const proto::KeyRange& range) {
+  const bool unpacks = may_have_blocks(*flows.catalog.schema(), range);
   Result<proto::Reply::Page> page;
-  co_await in_slices([&] { page = scan_page(*snapshot, range); });
+  co_await in_slices([&] { page = scan_page(*snapshot, range, unpacks); });
   co_return page;
 }
 
@@ -72,7 +89,7 @@ SqlResult<Cursors::Cursor*> Cursors::use(uint64_t cursor) {
 Task<SqlResult<proto::Reply::Page>> Cursors::read(uint64_t id, const proto::KeyRange& range) {
   CO_TRY(const Cursor* cursor, use(id));
   if (cursor->snapshot == nullptr) co_return sql_error(sqlstate::internal_error, "a feed has ended its snapshot");
-  co_return co_await read_page(cursor->snapshot, range);
+  co_return co_await read_page(flows_, cursor->snapshot, range);
 }
 
 Task<SqlResult<proto::Reply>> Cursors::follow(uint64_t id) {

@@ -6,8 +6,10 @@
 
 namespace asterism::streams {
 
-/// About page_bytes of the range's first pairs. It gives way among deleted rows. Errors: corrupt, io.
-Task<Result<proto::Reply::Page>> read_page(std::shared_ptr<const FlowSnapshot> snapshot, const proto::KeyRange& range);
+/// About page_bytes of the range's first pairs, by scan_unpacked(). It gives way among deleted rows. Errors: corrupt,
+/// io.
+Task<Result<proto::Reply::Page>> read_page(const Flows& flows, std::shared_ptr<const FlowSnapshot> snapshot,
+                                           const proto::KeyRange& range);
 
 /// Used by one core.
 class Cursors {

@@ -160,7 +160,7 @@ Task<Result<proto::Reply>> FlowLeaders::open(const proto::Request& request, Inst
     proto::Reply::Page& page = *reply.add_pages();
     page.set_next(range.from());
     if (bytes < 4 * page_bytes) {
-      CO_TRY(page, co_await read_page(snapshot, range));
+      CO_TRY(page, co_await read_page(flows_, snapshot, range));
     }
     bytes += page.pairs().size();
     has_more |= !page.next().empty();

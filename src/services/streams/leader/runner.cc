@@ -133,6 +133,7 @@ Task<SqlStatus> FlowRunner::take_step(bool takes_writes) {
                   .flow = flow_,
                   .version = head.version(),
                   .defects = context.defects,
+                  .writes_blocks = context.member.cluster.level() >= row_blocks_feature_level,
                   .wave_rows = wave_rows_};
   CO_TRY(order.progress, read_progress(flows_.replica(flow_)->state()));
   order.lacks_disk = lacks_disk_ = flows_.room.is_lacking();

@@ -1,0 +1,21 @@
+// Stores neighbouring rows of a view that only appends under one key, so that a row costs no read and no write of its
+// own. Pure.
+//
+// A block has rows in their order, each as append_row() with its length, and its weight as a varint. Its key is
+// layout::blocks() followed by its last row. Blocks do not overlap. A row may also have a key of its own below
+// layout::rows(); then its two weights add up.
+#pragma once
+
+#include "services/streams/flow/outbox.h"
+
+namespace asterism::streams {
+
+/// Adds rows to the store's blocks where that costs less than a key for each. Returns the other rows, which the caller
+/// must store. All weights are positive. Errors: corrupt, and those of the overlay.
+Result<SortedWeights> add_to_blocks(StoreId store, const SortedWeights& rows, Overlay& overlay);
+
+/// Scans the map as if it had no blocks, and each row had its own key. The range is within the layout::data() of one
+/// store, or has no such key. Errors: corrupt, and those of the map.
+Status scan_unpacked(const OrderedMap& map, BytesView from, BytesView to, const OrderedMap::Visit& visit);
+
+}  // namespace asterism::streams
