@@ -203,6 +203,7 @@ class PlanStep {
     return {.changes = yields_[place].changes,
             .types = plan_.operators[place].types,
             .only_appends = traits_[place].only_appends,
+            .is_distinct = traits_[place].unique_columns.has_value(),
             .has_ended = yields_[place].has_ended};
   }
 

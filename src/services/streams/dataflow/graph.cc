@@ -19,6 +19,24 @@ bool keeps_appending(const Plan& plan, const Operator& reader, std::span<const T
   return true;
 }
 
+std::optional<std::vector<uint32_t>> unique_columns_of(const Operator& reader, std::span<const Traits> traits) {
+  std::vector<uint32_t> columns;
+  if (const auto* aggregate = std::get_if<op::Aggregate>(&reader.does)) {
+    for (uint32_t column = 0; column < aggregate->keys.size(); ++column) columns.push_back(column);
+    return columns;
+  }
+  const auto* map = std::get_if<op::Map>(&reader.does);
+  if (map == nullptr || !traits[map->from].unique_columns) return std::nullopt;
+  for (const uint32_t column : *traits[map->from].unique_columns) {
+    const auto copy = std::ranges::find_if(map->outputs, [&](const Expression& output) {
+      return output.kind == Expression::Kind::column && output.column == column;
+    });
+    if (copy == map->outputs.end()) return std::nullopt;
+    columns.push_back(static_cast<uint32_t>(copy - map->outputs.begin()));
+  }
+  return columns;
+}
+
 template <class Int>
 bool is_integer_of(const Value& value) {
   const auto* integer = std::get_if<int64_t>(&value);
@@ -48,6 +66,7 @@ std::vector<Traits> traits_of(const Plan& plan) {
     }
     traits[place].is_constant = is_constant;
     traits[place].only_appends = is_constant || (sources_append && keeps_appending(plan, reader, traits));
+    traits[place].unique_columns = unique_columns_of(reader, traits);
   }
   traits.back().readers = 1;
   for (size_t place = traits.size(); place-- > 0;) {

@@ -13,6 +13,8 @@ struct Traits {
   bool is_constant = false;   // it reads no input, so it yields all its rows in the first step
   bool only_appends = false;  // none of its changes has a negative weight
   uint32_t readers = 0;       // how often the result's operators read it; the caller reads the last one
+  /// Columns in which any two of its rows differ, if the plan tells. No layout depends on it.
+  std::optional<std::vector<uint32_t>> unique_columns{};
 };
 /// By Plan::operators.
 std::vector<Traits> traits_of(const Plan& plan);

@@ -261,23 +261,28 @@ class JoinStep {
 
   SqlStatus store_left_change(const Key& key, const EncodedChange& change, int64_t matches) {
     Bytes entry = prefix_of(JoinEntry::left_row, key) + change.bytes;
+    TRY(const int64_t copies, copies_after(left_, entry, change));
+    return put_left(std::move(entry), {.copies = copies, .matches = matches});
+  }
+
+  /// The entries of both sides begin with the row's copies.
+  SqlResult<int64_t> copies_after(const OperatorSource& side, BytesView entry, const EncodedChange& change) const {
+    // A distinct row was absent if it is added, and present if it is retracted.
+    if (side.is_distinct) return change_count(change.weight < 0 ? 1 : 0, change.weight);
     TRY(const std::optional<Bytes> value, step_.state.get(entry));
-    LeftCounts counts;
-    if (value) {
-      TRY(counts, decode_left_counts(*value));
-    }
-    TRY(counts.copies, change_count(counts.copies, change.weight));
-    counts.matches = matches;
-    return put_left(std::move(entry), counts);
+    if (!value) return change_count(0, change.weight);
+    ByteReader in(*value);
+    const int64_t copies = read_count(in);
+    if (in.failed()) return corrupt_state();
+    return change_count(copies, change.weight);
   }
 
   SqlStatus store_right_changes(const Key& key) {
     if (!stores_right()) return {};
     for (const EncodedChange& change : key.right) {
       Bytes entry = prefix_of(JoinEntry::right_row, key) + change.bytes;
-      TRY(const int64_t before, step_.state.get_count(entry));
-      TRY(const int64_t after, change_count(before, change.weight));
-      TRY_STATUS(step_.state.put_count(std::move(entry), after));
+      TRY(const int64_t copies, copies_after(right_, entry, change));
+      TRY_STATUS(step_.state.put_count(std::move(entry), copies));
     }
     return {};
   }

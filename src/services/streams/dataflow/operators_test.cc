@@ -100,6 +100,21 @@ TEST(JoinCost, AStreamJoinedWithValuesIsNotStored) {
   EXPECT_EQ(view.last.rows.size(), size_t{many});
 }
 
+TEST(JoinCost, TheRowsOfGroupsAreStoredWithoutAGet) {
+  for (const bool keeps_keys : {true, false}) {
+    PlanBuilder builder;
+    const uint32_t groups = builder.aggregate({.from = builder.scan(two_integers), .keys = {0}, .calls = {{}}});
+    const uint32_t mapped = builder.map({.from = groups, .outputs = {column_at(1), column_at(keeps_keys ? 0 : 1)}});
+    builder.join({.left = mapped, .right = builder.scan({Type::int8})});
+    View view(builder.plan);
+    ASSERT_TRUE(view.step({numbered_rows(2)}));
+    view.change(integers({0, -1}));
+    expect_cost(view, keeps_keys ? 2 : 4, 3);
+    view.change(integers({7}), 1, 1);
+    EXPECT_EQ(view.rows.size(), 2U);
+  }
+}
+
 TEST(JoinCost, EqualRowsMeetValuesOnce) {
   PlanBuilder builder;
   builder.join(

@@ -123,7 +123,8 @@ struct OperatorSource {
   std::span<const Change> changes;
   std::span<const Type> types;
   bool only_appends = false;
-  bool has_ended = false;  // it changes in no later step
+  bool is_distinct = false;  // it never has two copies of a row
+  bool has_ended = false;    // it changes in no later step
 };
 
 /// Evaluates the conditions in order, up to the first that does not hold.
