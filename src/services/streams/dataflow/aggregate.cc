@@ -46,6 +46,7 @@ class AggregateStep {
   SqlStatus run() {
     TRY(std::vector<KeyGroup> groups, group_by_key(source_.changes, aggregate_.keys));
     if (groups.empty() && aggregate_.keys.empty() && step_.is_first) groups.emplace_back();
+    TRY_STATUS(read_ahead(groups));
     for (const KeyGroup& group : groups) TRY_STATUS(change_group(group));
     return {};
   }
@@ -71,6 +72,13 @@ class AggregateStep {
 
   Type type_of(const AggregateCall& call) const {
     return call.kind == AggregateCall::Kind::count_rows ? Type::unknown : source_.types[call.column];
+  }
+
+  SqlStatus read_ahead(const std::vector<KeyGroup>& groups) {
+    if (!source_.only_appends || !step_.state.reads_ahead(groups.size())) return {};
+    std::vector<Bytes> entries;
+    for (const KeyGroup& group : groups) entries.push_back(step_.state.prefix() + group.key);
+    return step_.state.read_ahead(std::move(entries));
   }
 
   SqlStatus change_group(const KeyGroup& group) {

@@ -45,6 +45,8 @@ struct StepLimits {
   Spill waves{};
   /// An operator none of whose sources has spilled may hold so much more.
   uint64_t spare_bytes = 0;
+  /// A get costs the state as much as the start of a scan, so operators read neighbouring keys by one scan.
+  bool reads_ahead = false;
 };
 
 /// Takes one step. `inputs` go by Plan::inputs, and no row's weight may ever sum to less than 0. `state` is the plan's

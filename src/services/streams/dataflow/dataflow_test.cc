@@ -27,10 +27,11 @@ Changes random_wave(RandomPlans& random, bool appends, Rows& rows) {
 }
 
 /// Returns false if the oracle gave up.
-bool step_and_compare(View& view, const std::vector<Changes>& changes, const std::vector<Rows>& inputs) {
+bool step_and_compare(View& view, const std::vector<Changes>& changes, const std::vector<Rows>& inputs,
+                      bool reads_ahead = false) {
   const Oracle oracle(view.plan, inputs);
   if (oracle.gave_up) return false;
-  const SqlStatus status = view.step(changes);
+  const SqlStatus status = view.step(changes, {.reads_ahead = reads_ahead});
   EXPECT_TRUE(status) << status.error().message;
   EXPECT_EQ(view.rows, oracle.rows);
   EXPECT_EQ(view.errors, oracle.errors);
@@ -58,7 +59,7 @@ void check_seed(uint64_t seed) {
       changes[input] = random_wave(random, view.plan.inputs[input].only_appends, inputs[input]);
       view.has_ended[input] = !empties && random.one_in(6);
     }
-    if (!step_and_compare(view, changes, inputs)) return;
+    if (!step_and_compare(view, changes, inputs, seed % 3 != 0)) return;
   }
   if (!empties) return;
 

@@ -176,6 +176,7 @@ class JoinStep {
   SqlStatus join_left_changes(const Key& key) {
     if (key.left.empty()) return {};
     TRY(const std::vector<int64_t> stored_matches, meet_stored_rights(key));
+    if (stores_left()) TRY_STATUS(read_ahead(left_, prefix_of(JoinEntry::left_row, key), key.left));
     for (size_t place = 0; place < key.left.size(); ++place) {
       const EncodedChange& change = key.left[place];
       TRY(const int64_t added, meet_right_changes(*change.row, change.weight, key));
@@ -265,6 +266,13 @@ class JoinStep {
     return put_left(std::move(entry), {.copies = copies, .matches = matches});
   }
 
+  SqlStatus read_ahead(const OperatorSource& side, const Bytes& prefix, const std::vector<EncodedChange>& changes) {
+    if (!side.only_appends || side.is_distinct || !step_.state.reads_ahead(changes.size())) return {};
+    std::vector<Bytes> entries;
+    for (const EncodedChange& change : changes) entries.push_back(prefix + change.bytes);
+    return step_.state.read_ahead(std::move(entries));
+  }
+
   /// The entries of both sides begin with the row's copies.
   SqlResult<int64_t> copies_after(const OperatorSource& side, BytesView entry, const EncodedChange& change) const {
     // A distinct row was absent if it is added, and present if it is retracted.
@@ -279,6 +287,7 @@ class JoinStep {
 
   SqlStatus store_right_changes(const Key& key) {
     if (!stores_right()) return {};
+    TRY_STATUS(read_ahead(right_, prefix_of(JoinEntry::right_row, key), key.right));
     for (const EncodedChange& change : key.right) {
       Bytes entry = prefix_of(JoinEntry::right_row, key) + change.bytes;
       TRY(const int64_t copies, copies_after(right_, entry, change));

@@ -1,6 +1,8 @@
 // What steps cost, and how they end at their limits.
 #include <gtest/gtest.h>
 
+#include <random>
+
 #include "services/streams/dataflow/keyed_changes.h"
 #include "services/streams/dataflow/test_plans.h"
 #include "services/streams/types/work_meter.h"
@@ -148,6 +150,41 @@ TEST(AggregateCost, AGroupIsReadAndWrittenOnceInAStep) {
   ASSERT_TRUE(view.step({numbered_rows(1)}));
   expect_cost(view, 1, 1);
   EXPECT_EQ(view.state.entries.size(), 1U);
+}
+
+TEST(AggregateCost, NeighbouringGroupsAreReadByOneScan) {
+  View view = filled_aggregate({{}}, true);
+  ASSERT_TRUE(view.step({numbered_rows(many)}, {.reads_ahead = true}));
+  expect_cost(view, 2, many);
+}
+
+TEST(AggregateCost, DistantGroupsAreReadByASeekEach) {
+  View view = filled_aggregate({{}}, true);
+  ASSERT_TRUE(view.step({numbered_rows(many)}));
+  Changes distant;
+  for (int64_t key = 0; key < many; key += many / 50) distant.push_back({.row = integers({key, 0})});
+  ASSERT_TRUE(view.step({distant}, {.reads_ahead = true}));
+  EXPECT_LT(view.state.reads, 2 * distant.size() + 10);  // a seek, and the entry that it finds
+}
+
+TEST(OperatorStateReadingAhead, YieldsWhatTheMapHas) {
+  std::mt19937 random(1);
+  StepBudget budget({.reads_ahead = true});
+  for (int round = 0; round < 300; ++round) {
+    InMemoryMap map;
+    OperatorState state(map, budget, {});
+    const size_t stored_share = 1 + random() % 20, wanted_share = 1 + random() % 20;
+    const Bytes value(round % 30 == 0 ? 300'000 : 0, 'v');
+    std::vector<Bytes> all, wanted{"a", "b"};
+    for (int number = 0; number < 200; ++number) {
+      all.push_back(std::to_string(number));
+      if (random() % stored_share == 0) ASSERT_TRUE(map.write(all.back(), all.back() + value));
+      if (random() % wanted_share == 0) wanted.push_back(all.back());
+    }
+    if (wanted.size() > 3 && round % 2 == 0) wanted.erase(wanted.begin(), wanted.begin() + 2);
+    ASSERT_TRUE(state.read_ahead(wanted));
+    for (const Bytes& key : all) ASSERT_EQ(*state.get(key), *map.get(key)) << round;
+  }
 }
 
 TEST(AggregateCost, AnExtremeThatStaysWritesAndYieldsNothing) {

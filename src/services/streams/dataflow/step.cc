@@ -1,5 +1,7 @@
 #include "services/streams/dataflow/step.h"
 
+#include <algorithm>
+
 #include "engine/base/assert.h"
 #include "engine/base/utf8.h"
 #include "services/streams/dataflow/graph.h"
@@ -112,8 +114,44 @@ OperatorState::OperatorState(OrderedMap& map, StepBudget& budget, Options option
 SqlResult<std::optional<Bytes>> OperatorState::get(BytesView key) const {
   TRY_STATUS(charge_work(row_work));
   if (options_.is_empty) return std::nullopt;
+  const auto known = std::ranges::lower_bound(read_ahead_, key, {}, &OrderedMap::Change::key);
+  if (known != read_ahead_.end() && known->key == key) return known->value;
   TRY(std::optional<Bytes> value, map_.get(key));
   return value;
+}
+
+SqlStatus OperatorState::read_ahead(std::vector<Bytes> keys) {
+  constexpr size_t value_bytes_kept_max = 1 << 20;
+  // A scan may pass as many entries as the seeks that it has saved would have cost. So keys that lie far apart soon get
+  // a seek each.
+  constexpr size_t entries_for_a_seek = 4, passable_max = 4 * entries_for_a_seek;
+  size_t passable = entries_for_a_seek;
+  size_t value_bytes = 0;
+  std::ranges::sort(keys);
+  const Bytes end = keys.back() + '\0';
+  read_ahead_.clear();
+  auto wanted = keys.begin();
+  while (wanted != keys.end() && value_bytes < value_bytes_kept_max) {
+    const auto sought = wanted;
+    bool goes_on = true;
+    TRY_STATUS(map_.scan(Bytes(*sought), end, [&](BytesView key, BytesView value) {
+      for (; wanted != keys.end() && *wanted <= key; ++wanted) {
+        if (wanted != sought) passable = std::min(passable + entries_for_a_seek, passable_max);
+        const bool is_stored = *wanted == key;
+        read_ahead_.push_back({.key = std::move(*wanted), .value = std::nullopt});
+        if (!is_stored) continue;
+        read_ahead_.back().value = value;
+        value_bytes += value.size();
+      }
+      goes_on = passable > 0 && value_bytes < value_bytes_kept_max;
+      if (goes_on) --passable;
+      return goes_on;
+    }));
+    // The scan has reached the end.
+    for (; goes_on && wanted != keys.end(); ++wanted)
+      read_ahead_.push_back({.key = std::move(*wanted), .value = std::nullopt});
+  }
+  return {};
 }
 
 SqlStatus OperatorState::scan(BytesView prefix, const Visit& visit, BytesView from) const {

@@ -60,6 +60,11 @@ class OperatorState {
   /// Reads the keys that begin with `prefix` into memory if they are at most `entries_max`, and small. Scans among them
   /// then need no seek in the map.
   SqlStatus keep_if_few(BytesView prefix, size_t entries_max);
+  /// Whether read_ahead() is worth calling for so many keys.
+  bool reads_ahead(size_t keys) const { return budget_.limits().reads_ahead && !options_.is_empty && keys > 1; }
+  /// Prepares get() for these distinct keys, instead of the earlier ones. Only for entries that are seldom removed: the
+  /// map may need long to pass those that were.
+  SqlStatus read_ahead(std::vector<Bytes> keys);
   /// Without a value, the entry is removed. The last write of a key wins.
   SqlStatus put(Bytes key, std::optional<Bytes> value);
   /// For entries whose value is one varint, and which are absent for 0.
@@ -78,6 +83,7 @@ class OperatorState {
   StepBudget& budget_;
   Options options_;
   std::vector<Kept> kept_;
+  std::vector<OrderedMap::Change> read_ahead_;  // in the order of their keys
   Bytes prefix_;
   std::vector<OrderedMap::Change> writes_;
   uint64_t write_bytes_ = 0;

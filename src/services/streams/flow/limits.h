@@ -11,7 +11,7 @@ inline constexpr size_t write_bytes_max = 48 << 20, row_bytes_max = 2 << 20;
 /// Records or rows in one wave.
 inline constexpr size_t wave_rows_max = 2048;
 /// For each view.
-inline constexpr StepLimits wave_limits{.bytes_max = 384 << 20, .work_max = 20'000'000};
+inline constexpr StepLimits wave_limits{.bytes_max = 384 << 20, .work_max = 20'000'000, .reads_ahead = true};
 /// A larger step is committed in parts of this size, since replicas apply each on their core.
 inline constexpr size_t step_part_bytes = 2 << 20;
 /// A larger write is encoded and decoded on another thread.
