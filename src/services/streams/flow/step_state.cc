@@ -93,6 +93,7 @@ SqlStatus StepState::pass_through(Stored& view, Wave& wave) {
 
 SqlStatus StepState::add_weights(Weights& weights, const Changes& changes) {
   constexpr size_t row_overhead_bytes = 100;
+  weights.reserve(weights.size() + changes.size());
   Bytes encoded;
   for (const Change& change : changes) {
     encoded.clear();

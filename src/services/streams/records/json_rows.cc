@@ -106,13 +106,14 @@ class RowBuilder {
   using Code = json::error_code;
   using Text = json::string_view;
 
-  RowBuilder(Columns columns, const std::vector<bool>& needed) : columns_(std::move(columns)), index_(columns_) {
+  RowBuilder(Columns columns, const std::vector<bool>& needed, size_t further_columns)
+      : columns_(std::move(columns)), width_(columns_.size() + further_columns), index_(columns_) {
     ASSERT(needed.size() == columns_.size());
     for (const bool is_needed : needed) slots_.push_back({.is_needed = is_needed});
   }
 
   void begin_record() {
-    row_ = Row(columns_.size());
+    row_ = Row(width_);
     for (Slot& slot : slots_) slot = {.is_needed = slot.is_needed};
     depth_ = 0;
     position_ = 0;
@@ -293,6 +294,7 @@ class RowBuilder {
   }
 
   Columns columns_;
+  size_t width_;  // of a row
   MemberIndex index_;
   std::vector<Slot> slots_;
   Row row_;
@@ -316,8 +318,8 @@ struct JsonRowReader::Parser : json::basic_parser<RowBuilder> {
   using basic_parser::basic_parser;
 };
 
-JsonRowReader::JsonRowReader(Columns columns, const std::vector<bool>& needed)
-    : parser_(std::make_unique<Parser>(record_options(), std::move(columns), needed)) {}
+JsonRowReader::JsonRowReader(Columns columns, const std::vector<bool>& needed, size_t further_columns)
+    : parser_(std::make_unique<Parser>(record_options(), std::move(columns), needed, further_columns)) {}
 JsonRowReader::JsonRowReader(JsonRowReader&&) noexcept = default;
 JsonRowReader& JsonRowReader::operator=(JsonRowReader&&) noexcept = default;
 JsonRowReader::~JsonRowReader() = default;

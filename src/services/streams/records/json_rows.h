@@ -10,8 +10,9 @@ namespace asterism::streams {
 /// Reads one record after the other. Any one thread may use it.
 class JsonRowReader {
  public:
-  /// `needed` has an entry for each column. Whether a record is bad does not depend on it.
-  JsonRowReader(Columns columns, const std::vector<bool>& needed);
+  /// `needed` has an entry for each column. Whether a record is bad does not depend on it. Rows end with
+  /// `further_columns` nulls, for the caller to fill.
+  JsonRowReader(Columns columns, const std::vector<bool>& needed, size_t further_columns = 0);
   JsonRowReader(JsonRowReader&&) noexcept;
   JsonRowReader& operator=(JsonRowReader&&) noexcept;
   ~JsonRowReader();

@@ -48,7 +48,7 @@ RecordDecoder::RecordDecoder(const Entry& source, std::vector<bool> needed)
       source_(source.definition.source()),
       declared_(declared_columns(*source.relation)),
       needed_(with_event_time(source, std::move(needed))),
-      json_(declared_, {needed_.begin(), needed_.begin() + std::ssize(declared_)}),
+      json_(declared_, {needed_.begin(), needed_.begin() + std::ssize(declared_)}, needed_.size() - declared_.size()),
       csv_(dialect_of(source_)) {}
 
 SqlResult<Row> RecordDecoder::read_of_topic(const TopicAccess::Record& record, int32_t partition) {
