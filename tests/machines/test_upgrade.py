@@ -1,5 +1,6 @@
 """Upgrades from real builds of earlier releases, one node after the other, under the clients of every service."""
 
+import itertools
 import os
 import pathlib
 import shlex
@@ -12,6 +13,7 @@ from acknowledged import Writers
 from cluster import ASTERISM, ROOT, Cluster, command, own_status, wait_until
 from debian_machine import DATA, documented, give_login, repack, token_in
 from laptop_load import load_from
+from queues import connect
 
 
 def program_of(release):
@@ -48,6 +50,37 @@ def test_every_service_is_written_while_the_nodes_of_957a154_are_upgraded(tmp_pa
             wait_until(lambda: all(level["active"] == level["supported"] > 17 for level in levels()), 60, "the newest level")
             writers.wait_for_progress("at the newest level")
         writers.check()
+
+
+def test_a_backlog_of_957a154_is_served_before_the_packs_that_follow_it(tmp_path, monkeypatch):
+    count, bodies = 3000, (b"%d %s" % (number, b"x" * 1000) for number in itertools.count())
+
+    def publish():
+        with connect(cluster) as connection:
+            channel = connection.channel()
+            channel.queue_declare("backlog", durable=True)
+            channel.tx_select()
+            for body in itertools.islice(bodies, count):
+                channel.basic_publish("", "backlog", body)
+            channel.tx_commit()
+        verified = command("verify", "--data", cluster.data, timeout=180)
+        assert verified.returncode == 0, verified.stdout + verified.stderr
+
+    monkeypatch.setattr(cluster_module, "ASTERISM", str(program_of("957a154")))
+    with Cluster(tmp_path / "data") as cluster:
+        monkeypatch.undo()
+        for number, node in enumerate(cluster.nodes):
+            publish()
+            assert command("node", "stop", node["name"], "--data", cluster.data).returncode == 0
+            cluster.start(number)
+        wait_until(lambda: all(own_status(node)["feature_level"]["active"] > 17 for node in cluster.nodes), 60, "the newest level")
+        assert not any(cluster.data.rglob("state/*.blob"))
+        publish()
+        publish()
+        wait_until(lambda: any(cluster.data.rglob("state/*.blob")), 30, "a file of packs")
+        with connect(cluster, 1) as connection:
+            deliveries = itertools.islice(connection.channel().consume("backlog", auto_ack=True, inactivity_timeout=30), 5 * count)
+            assert [int(body.split()[0]) for _, _, body in deliveries] == list(range(5 * count))
         assert command("verify", "--data", cluster.data, timeout=180).returncode == 0
 
 
