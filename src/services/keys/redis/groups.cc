@@ -66,11 +66,12 @@ Task<Result<OutcomePtr>> KeyGroups::read(uint32_t group, const Calls& calls) {
     else
       outcome = machine.read(calls, Stage::Mode::read);
   };
-  if (set_.is_leader(group) && co_await set_.read_here(group, std::ref(read), until)) co_return outcome;
-  co_return co_await read_elsewhere(group, calls, until);
+  if (const auto turn = reads_[group].turn_here.try_acquire(); turn && set_.is_leader(group))
+    if (co_await set_.read_here(group, std::ref(read), until)) co_return outcome;
+  co_return co_await read_by_question(group, calls, until);
 }
 
-Task<Result<OutcomePtr>> KeyGroups::read_elsewhere(uint32_t group, const Calls& calls, Instant until) {
+Task<Result<OutcomePtr>> KeyGroups::read_by_question(uint32_t group, const Calls& calls, Instant until) {
   OneShot<OutcomePtr> outcome;
   reads_[group].waiting.push_back({&calls, outcome.sender()});
   if (!std::exchange(reads_[group].is_asking, true)) tasks_.spawn(ask_all(group));

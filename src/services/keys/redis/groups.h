@@ -23,7 +23,7 @@ class KeyGroups {
   Task<Result<Bytes>> propose(uint32_t group, const Calls& calls);
   /// The same, which waits for room, with the outcome decoded.
   Task<Result<OutcomePtr>> write(uint32_t group, const Calls& calls);
-  /// A linearizable read. Where another node leads, reads that come while a question is in flight share the next one.
+  /// A linearizable read. Reads that the leader cannot run at once wait, and share the next question.
   Task<Result<OutcomePtr>> read(uint32_t group, const Calls& calls);
   /// Whether the command that has blocked would now go on; false at the deadline.
   Task<Result<bool>> wait_until_ready(uint32_t group, const Calls& calls, std::vector<Bytes> subjects, Instant until);
@@ -54,9 +54,11 @@ class KeyGroups {
   struct Reads {
     std::deque<Read> waiting;
     bool is_asking = false;
+    /// One at a time, or a write would wait behind the long reads of all clients.
+    Semaphore turn_here{1};
   };
 
-  Task<Result<OutcomePtr>> read_elsewhere(uint32_t group, const Calls& calls, Instant until);
+  Task<Result<OutcomePtr>> read_by_question(uint32_t group, const Calls& calls, Instant until);
   Task<void> ask_all(uint32_t group);
   Task<Status> ask(uint32_t group, std::vector<Read>& reads, Bytes question);
 
