@@ -18,7 +18,7 @@ class ProtoReader {
   explicit ProtoReader(BytesView message) : at_(message.begin()), end_(message.end()) {}
 
   /// False at the end, and at a malformed field.
-  bool next() {
+  [[gnu::always_inline]] bool next() {
     if (at_ == end_) return false;
     const uint64_t tag = take_varint();
     const auto type = static_cast<WireType>(tag & 7);

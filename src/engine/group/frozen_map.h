@@ -11,6 +11,12 @@ namespace asterism::group {
 class FrozenMap final : public asterism::FrozenMap {
  public:
   FrozenMap(const StateStore& store, ShardId group, StoredMap& map);
+
+  Result<std::optional<Bytes>> get(BytesView key) const override;
+  Status scan(BytesView from, BytesView to, const Visit& visit) const override;
+
+ private:
+  std::map<Bytes, std::optional<Bytes>, std::less<>> refused_;  // changes, by a store that has failed
 };
 
 }  // namespace asterism::group

@@ -18,8 +18,9 @@ constexpr uint64_t tombstones_at_once = 256;
 constexpr uint64_t held_removals_remembered = 32;
 /// A checkpoint that takes more slices is written in parts. It waits for its turn only after entries of many slices.
 constexpr uint64_t slices_written_at_once = 2, slices_worth_waiting = 8;
-/// With more changes, a search among them would miss the processor's caches.
-constexpr size_t held_changes_max = 8192;
+/// With more changes, a search among them would miss the processor's caches. The lower limit holds while few of them
+/// are replaced.
+constexpr size_t held_changes_max = 8192, unreplaced_changes_max = 1024;
 /// What a change takes in memory beside its key and value.
 constexpr int64_t held_overhead_bytes = 128;
 constexpr int64_t much_held_bytes = 1 << 20;
@@ -154,6 +155,8 @@ void StoredMap::hold(BytesView key, std::optional<Bytes> value, bool is_new) {
   if (held == held_.end() || held->first != key) {
     latest_ = held = held_.emplace_hint(held, key, Held{.is_new = is_new});
     count_held(std::ssize(key) + held_overhead_bytes);
+  } else {
+    ++replaced_;
   }
   if (value && !held->second.value) empty_.note_key(key);
   if (!value && held->second.is_new) {
@@ -184,7 +187,7 @@ void StoredMap::forget_held() {
   held_.clear();
   latest_ = held_.end();
   count_held(-held_bytes_);
-  changed_bytes_ = changed_work_ = 0;
+  changed_bytes_ = changed_work_ = replaced_ = 0;
   empty_.clear();
 }
 
@@ -193,16 +196,16 @@ void StoredMap::drop_changes() {
   applied_ = written_;
 }
 
-bool StoredMap::holds_much() const { return held_bytes_ > much_held_bytes; }
+bool StoredMap::holds_much() const { return held_bytes_ > much_held_bytes && !store_.refuses_changes(); }
+
+std::map<Bytes, std::optional<Bytes>, std::less<>> StoredMap::copy_held() const {
+  std::map<Bytes, std::optional<Bytes>, std::less<>> changes;
+  for (const auto& [changed, change] : held_) changes.emplace_hint(changes.end(), changed, change.value);
+  return changes;
+}
 
 bool StoredMap::must_wait(size_t entry_bytes) const {
   return store_.behind() && unflushed_bytes() + entry_bytes > light_writer_bytes_max;
-}
-
-void StoredMap::write_batch(KeyValueStore::Batch& batch) {
-  unflushed_bytes_ = unflushed_bytes() + batch.bytes();
-  unflushed_since_ = store_.flushes();
-  store_.apply(batch);
 }
 
 /// Everything of these generations and those between them.
@@ -235,25 +238,34 @@ bool StoredMap::begin(BytesView name, LogIndex index) {
   return true;
 }
 
-/// It is not held afterwards. Returns the work that this is.
-uint64_t StoredMap::add_first_held(KeyValueStore::Batch& batch) {
-  const auto& [changed, change] = *held_.begin();
-  const Bytes stored = key(generation_, entry_kind, changed);
-  if (change.value) {
-    batch.put(stored, *change.value);
+/// Returns the work that this is.
+uint64_t StoredMap::add_change(KeyValueStore::Batch& batch, const HeldChanges::value_type& change) {
+  const std::optional<Bytes>& value = change.second.value;
+  const Bytes stored = key(generation_, entry_kind, change.first);
+  if (value) {
+    batch.put(stored, *value);
   } else {
     batch.remove(stored);
     store_.note_removal(stored);
   }
-  const uint64_t work = change_work + work_of_copy(changed.size() + size_of_value(change.value));
-  release(held_.begin());
-  return work;
+  return change_work + work_of_copy(change.first.size() + size_of_value(value));
 }
 
+/// The batch has the held changes before `end`. False if the store has refused it.
+bool StoredMap::write_held(KeyValueStore::Batch& batch, HeldChanges::iterator end) {
+  unflushed_bytes_ = unflushed_bytes() + batch.bytes();
+  unflushed_since_ = store_.flushes();
+  store_.apply(batch);
+  if (store_.refuses_changes()) return false;
+  while (held_.begin() != end) release(held_.begin());
+  return true;
+}
+
+/// The batch has all held changes.
 void StoredMap::write_position(KeyValueStore::Batch& batch) {
   batch.put(key(generation_, position_kind), encode_index(applied_));
-  write_batch(batch);
-  written_ = applied_;
+  if (write_held(batch, held_.end())) written_ = applied_;
+  replaced_ = 0;
 }
 
 /// If the changes are many and the store allows it.
@@ -267,43 +279,51 @@ bool StoredMap::begin_parts() {
 
 void StoredMap::checkpoint() {
   ASSERT(!is_half_applied_ && scans_ == 0);
-  if (held_.empty()) return;
+  if (held_.empty() || store_.refuses_changes()) return;
   KeyValueStore::Batch batch;
-  while (!held_.empty()) add_first_held(batch);
+  for (const auto& change : held_) add_change(batch, change);
   write_position(batch);
 }
 
 void StoredMap::checkpoint_in_parts() {
   ASSERT(scans_ == 0);
-  if (!begin_parts()) return checkpoint();
+  if (store_.refuses_changes() || !begin_parts()) return checkpoint();
   const uint64_t slice_work = thread_work.suspendable->slice_work();
   is_partly_written_ = true;
-  while (!held_.empty()) {
+  for (bool is_written = true; is_written && !held_.empty();) {
     KeyValueStore::Batch batch;
     uint64_t work = 0;
-    while (!held_.empty() && work <= slice_work / 2) work += add_first_held(batch);
+    auto end = held_.begin();
+    while (end != held_.end() && work <= slice_work / 2) work += add_change(batch, *end++);
     // The memtable copies a large value once more.
     if (work > slice_work) spend_work(work);
-    write_batch(batch);
+    is_written = write_held(batch, end);
     spend_work(work);
   }
-  KeyValueStore::Batch last;
-  write_position(last);
-  is_partly_written_ = false;
+  if (held_.empty()) {
+    KeyValueStore::Batch last;
+    write_position(last);
+  }
+  // A failed store is never flushed again.
+  is_partly_written_ = store_.refuses_changes();
   store_.end_parts();
+}
+
+bool StoredMap::holds_too_much() const {
+  const size_t changes_max = replaced_ >= held_.size() / 4 ? held_changes_max : unreplaced_changes_max;
+  const bool can_give_way = thread_work.suspendable != nullptr;
+  return held_.size() > changes_max || store_.holds_too_much() || (holds_much() && !can_give_way);
 }
 
 void StoredMap::commit(LogIndex index) {
   applied_ = std::max(applied_, index);
-  const bool can_give_way = thread_work.suspendable != nullptr;
-  if (held_.size() > held_changes_max || store_.holds_too_much() || (holds_much() && !can_give_way))
-    checkpoint_in_parts();
+  if (holds_too_much()) checkpoint_in_parts();
   changed_bytes_ = changed_work_ = 0;
 }
 
 void StoredMap::sync(Callback<void> done) {
   checkpoint();
-  if (written_ != applied_) {
+  if (held_.empty() && written_ != applied_) {
     KeyValueStore::Batch batch;
     write_position(batch);
   }

@@ -48,11 +48,13 @@ class StoredMap final : public OrderedMap {
   LogIndex applied() const { return applied_; }
   /// The changes so far are those of the entries up to here. Makes a checkpoint if too much is held.
   void commit(LogIndex index);
-  /// Only between entries, as after commit().
+  /// Only between entries, as after commit(). What a failed store refuses stays held, since reads go on.
   void checkpoint();
   /// The same for the fiber that applies entries, which gives way if the changes are many.
   void checkpoint_in_parts();
   bool holds_changes() const { return !held_.empty(); }
+  /// No value: the key is removed.
+  std::map<Bytes, std::optional<Bytes>, std::less<>> copy_held() const;
   /// A checkpoint would hold the event loop for long, unless it runs on a fiber.
   bool holds_much() const;
   /// The store has only a part of a checkpoint: no copy must be made now.
@@ -111,8 +113,9 @@ class StoredMap final : public OrderedMap {
   void count_held(int64_t bytes);
   void release(HeldChanges::iterator change);
   void forget_held();
-  uint64_t add_first_held(KeyValueStore::Batch& batch);
-  void write_batch(KeyValueStore::Batch& batch);
+  bool holds_too_much() const;
+  uint64_t add_change(KeyValueStore::Batch& batch, const HeldChanges::value_type& change);
+  bool write_held(KeyValueStore::Batch& batch, HeldChanges::iterator end);
   uint64_t unflushed_bytes() const { return unflushed_since_ == store_.flushes() ? unflushed_bytes_ : 0; }
   void write_position(KeyValueStore::Batch& batch);
   bool begin_parts();
@@ -125,7 +128,8 @@ class StoredMap final : public OrderedMap {
   mutable HeldChanges held_;
   mutable HeldChanges::iterator latest_ = held_.end();  // of lower_bound()
   int64_t held_bytes_ = 0;
-  uint64_t changed_bytes_ = 0, changed_work_ = 0;       // since the last commit()
+  uint64_t replaced_ = 0;                          // changes since the last checkpoint that took the place of another
+  uint64_t changed_bytes_ = 0, changed_work_ = 0;  // since the last commit()
   uint64_t unflushed_bytes_ = 0, unflushed_since_ = 0;  // written since the store began its flush of this number
   bool is_partly_written_ = false, is_half_applied_ = false;
   mutable uint32_t scans_ = 0;  // that have begun and not ended

@@ -98,6 +98,31 @@ TEST(StoredMap, HoldsBoundedMemoryAndWritesNothingOfAKeyThatCameAndWent) {
   }(rig));
 }
 
+TEST(StoredMap, WhatAFailedStoreRefusesIsStillRead) {
+  TestRig rig;
+  rig.run([](TestRig& on) -> Task<void> {
+    const auto store = co_await open_small_store(on);
+    StoredMap map(*store, ShardId{1}), other(*store, ShardId{2});
+    for (const char* key : {"b", "c", "d"}) must(map.write(key, "stored"));
+    map.commit(map.applied() + 1);
+    map.checkpoint();
+    for (const char* key : {"a", "c", "e"}) must(map.write(key, "held"));
+    must(map.write("b", std::nullopt));
+    map.commit(map.applied() + 1);
+
+    on.files().set_capacity(on.files().used_bytes());
+    write_entry(other, 1000);
+    EXPECT_FALSE(co_await async<void>([&](auto done) { other.sync(std::move(done)); }));
+    EXPECT_FALSE(co_await async<void>([&](auto done) { map.sync(std::move(done)); }));
+    const Contents all{{"a", "held"}, {"c", "held"}, {"d", "stored"}, {"e", "held"}};
+    EXPECT_EQ(contents_of(map), all);
+    const FrozenMap frozen(*store, ShardId{1}, map);
+    EXPECT_EQ(contents_of(frozen), all);
+    EXPECT_EQ(must(frozen.get("b")), std::nullopt);
+    EXPECT_EQ(must(frozen.get("c")), "held");
+  }(rig));
+}
+
 TEST(StoredMap, ScansPassHeldRemovalsOnce) {
   TestRig rig;
   rig.run([](TestRig& on) -> Task<void> {

@@ -19,8 +19,9 @@ class StateStore {
   static Task<Result<std::unique_ptr<StateStore>>> open(Disk& disk, Executor& executor, KeyValueStore::Options options);
 
   const KeyValueStore& map() const { return *store_; }
-  /// After an error nothing is applied any more: see failure().
+  /// After an error of a write or a flush nothing is applied any more: see failure().
   void apply(KeyValueStore::Batch& batch);
+  bool refuses_changes() const { return failure_.has_value(); }
   /// Calls back when everything that was applied before is durable.
   void sync(Callback<void> done);
   /// A batch removes this key. Ranges with many such keys are compacted within a minute, so that scans need not pass
