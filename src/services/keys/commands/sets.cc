@@ -82,7 +82,7 @@ Result<Items> combine(Call& call, Operation operation, Arguments names, uint64_t
   std::vector<Key> sources;
   for (const BytesView name : names) {
     TRY(Key source, call.open(name, Type::set));
-    TRY_STATUS(call.budget().hold(source.exists() ? 4 * Tree::page_bytes_max : sizeof(Key)));
+    TRY_STATUS(call.budget().hold(source.held_bytes()));
     sources.push_back(std::move(source));
   }
   Items result;

@@ -202,7 +202,7 @@ Status Combination::take_sources(Call& call) {
   for (const BytesView name : call.take(static_cast<size_t>(count))) {
     TRY(Key key, call.open(name));
     if (key.exists() && key.type != Type::zset && key.type != Type::set) return wrong_type();
-    TRY_STATUS(call.budget().hold(key.exists() ? 4 * Tree::page_bytes_max : sizeof(Key)));
+    TRY_STATUS(call.budget().hold(key.held_bytes()));
     sources.push_back({std::move(key)});
   }
   return {};

@@ -25,6 +25,8 @@ class Key {
   BytesView name() const { return name_; }
   /// Changes with each save(). 0 if the key does not exist.
   uint64_t version() const { return stored_.version; }
+  /// What it counts for in a budget while it stays open. Replicas must agree on it, so it is no `sizeof`.
+  uint64_t held_bytes() const { return exists() ? 4 * Tree::page_bytes_max : 248; }
 
   /// Drops its value and expiry.
   Status reset(Type new_type);
