@@ -73,14 +73,14 @@ def test_a_backlog_of_957a154_is_served_before_the_packs_that_follow_it(tmp_path
             publish()
             assert command("node", "stop", node["name"], "--data", cluster.data).returncode == 0
             cluster.start(number)
-        wait_until(lambda: all(own_status(node)["feature_level"]["active"] > 17 for node in cluster.nodes), 60, "the newest level")
+        wait_until(lambda: all(own_status(node)["feature_level"]["active"] > 17 for node in cluster.nodes), 60, "the level")
         assert not any(cluster.data.rglob("state/*.blob"))
         publish()
         publish()
         wait_until(lambda: any(cluster.data.rglob("state/*.blob")), 30, "a file of packs")
         with connect(cluster, 1) as connection:
-            deliveries = itertools.islice(connection.channel().consume("backlog", auto_ack=True, inactivity_timeout=30), 5 * count)
-            assert [int(body.split()[0]) for _, _, body in deliveries] == list(range(5 * count))
+            deliveries = connection.channel().consume("backlog", auto_ack=True, inactivity_timeout=30)
+            assert [int(body.split()[0]) for _, _, body in itertools.islice(deliveries, 5 * count)] == list(range(5 * count))
         assert command("verify", "--data", cluster.data, timeout=180).returncode == 0
 
 

@@ -167,8 +167,8 @@ def test_a_backlog_is_written_twice_and_its_disk_comes_back_without_other_data(t
     other_mb, backlog_mb = 60, 300
     with Cluster(tmp_path / "data", nodes=1) as cluster:
         def written_mb():
-            counts = dict(line.split(": ") for line in pathlib.Path(f"/proc/{cluster.nodes[0]['pid']}/io").read_text().splitlines())
-            return int(counts["write_bytes"]) / 1e6
+            words = pathlib.Path(f"/proc/{cluster.nodes[0]['pid']}/io").read_text().split()
+            return int(words[words.index("write_bytes:") + 1]) / 1e6
 
         def files():
             """None if one was deleted meanwhile."""
