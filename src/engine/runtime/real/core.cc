@@ -67,11 +67,14 @@ void RealCore::Impl::arm_timer() {
 
 void RealCore::Impl::turn() {
   constexpr size_t most_steps = 256, most_handlers = 256;
+  readiness.arm();
   if (executor.idle()) {
     arm_timer();
     io.run_one();
   }
-  for (size_t i = 0; i < most_handlers && io.poll_one() != 0; ++i) {
+  // Where connections have ended the sleep, another system call would seldom find more.
+  const bool polls = !readiness.has_delivered();
+  for (size_t i = 0; polls && i < most_handlers && io.poll_one() != 0; ++i) {
   }
   // Last, so that the caller of turn() sees the executor's results before the loop sleeps.
   executor.run(most_steps);

@@ -2,6 +2,7 @@
 
 #include <linux/aio_abi.h>
 #include <linux/fs.h>
+#include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -16,23 +17,20 @@ struct DirectWrites::Write {
   Done done;
 };
 
-DirectWrites::DirectWrites(boost::asio::io_context& io) : io_(io) {}
+DirectWrites::DirectWrites(Readiness& readiness) : readiness_(readiness) {}
 
 DirectWrites::~DirectWrites() {
   if (context_ != 0) syscall(SYS_io_destroy, context_);
+  if (completed_.get() >= 0) readiness_.remove(completed_.get());
 }
 
 bool DirectWrites::open() {
   if (context_ != 0 || unavailable_) return !unavailable_;
-  const int event = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
-  unavailable_ = event < 0 || syscall(SYS_io_setup, most, &context_) != 0;
-  if (unavailable_) {
-    if (event >= 0) ::close(event);
-    return false;
-  }
-  completed_.emplace(io_, event);
-  wait();
-  return true;
+  Descriptor event(eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC));
+  const bool has_context = event.get() >= 0 && syscall(SYS_io_setup, most, &context_) == 0;
+  unavailable_ = !has_context || !readiness_.add(event.get(), EPOLLIN, *this);
+  if (!unavailable_) completed_ = std::move(event);
+  return !unavailable_;
 }
 
 bool DirectWrites::start(int descriptor, BytesView bytes, uint64_t offset, Done done) {
@@ -47,7 +45,7 @@ bool DirectWrites::start(int descriptor, BytesView bytes, uint64_t offset, Done 
   request.aio_nbytes = bytes.size();
   request.aio_offset = static_cast<int64_t>(offset);
   request.aio_flags = IOCB_FLAG_RESFD;
-  request.aio_resfd = static_cast<uint32_t>(completed_->native_handle());
+  request.aio_resfd = static_cast<uint32_t>(completed_.get());
   write->done = std::move(done);
   iocb* requests[] = {&request};
   if (syscall(SYS_io_submit, context_, 1, requests) != 1) return false;
@@ -55,18 +53,7 @@ bool DirectWrites::start(int descriptor, BytesView bytes, uint64_t offset, Done 
   return true;
 }
 
-void DirectWrites::wait() {
-  completed_->async_wait(boost::asio::posix::stream_descriptor::wait_read,
-                         [this](const boost::system::error_code& error) {
-                           if (error) return;
-                           uint64_t count = 0;
-                           (void)!::read(completed_->native_handle(), &count, sizeof count);
-                           wait();
-                           collect();
-                         });
-}
-
-void DirectWrites::collect() {
+void DirectWrites::on_ready(uint32_t) {
   std::array<io_event, most> events;
   timespec now{};
   const long count = syscall(SYS_io_getevents, context_, 0, events.size(), events.data(), &now);

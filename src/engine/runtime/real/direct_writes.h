@@ -1,21 +1,19 @@
 // Writes that go past the page cache, begun and ended by the loop's thread: no other one has to wake up for them.
 #pragma once
 
-#include <boost/asio/io_context.hpp>
-#include <boost/asio/posix/stream_descriptor.hpp>
-
 #include <functional>
 #include <memory>
-#include <optional>
 #include <vector>
 
 #include "engine/base/bytes.h"
+#include "engine/runtime/real/readiness.h"
+#include "engine/runtime/real/system_file.h"
 
 namespace asterism {
 
 /// Linux AIO (io_submit(2)) on descriptors that were opened with O_DIRECT. Destroying it waits for pending writes
 /// and drops their callbacks.
-class DirectWrites {
+class DirectWrites final : Readiness::Watcher {
  public:
   /// Addresses, places and sizes of such writes are multiples of this, which suits every disk.
   static constexpr size_t block_bytes = 4096;
@@ -23,7 +21,7 @@ class DirectWrites {
   /// How many bytes were written, or minus errno.
   using Done = std::move_only_function<void(int64_t written)>;
 
-  explicit DirectWrites(boost::asio::io_context& io);
+  explicit DirectWrites(Readiness& readiness);
   DirectWrites(const DirectWrites&) = delete;
   ~DirectWrites();
 
@@ -34,11 +32,10 @@ class DirectWrites {
  private:
   struct Write;
   bool open();
-  void wait();
-  void collect();
+  void on_ready(uint32_t events) override;
 
-  boost::asio::io_context& io_;
-  std::optional<boost::asio::posix::stream_descriptor> completed_;  // an eventfd
+  Readiness& readiness_;
+  Descriptor completed_;  // an eventfd that is never read: each increment is an event
   unsigned long context_ = 0;
   bool unavailable_ = false;
   std::vector<std::unique_ptr<Write>> started_;

@@ -16,8 +16,10 @@
 
 namespace asterism {
 
-Error error_from_errno(int number, const std::string& what);
 std::unique_ptr<Network> make_real_network(RealCore::Impl& core);
+/// Of a connected socket. Errors: overloaded.
+Result<std::unique_ptr<Stream>> make_real_stream(RealCore::Impl& core, Descriptor socket, Address local,
+                                                 Address remote);
 std::unique_ptr<Datagrams> make_real_datagrams(RealCore::Impl& core);
 std::unique_ptr<Compute> make_real_compute(RealCore::Impl& core);
 Result<std::unique_ptr<Disk>> make_real_disk(RealCore::Impl& core, const std::string& folder);
@@ -36,6 +38,7 @@ struct RealCore::Impl {
   boost::asio::io_context io{1};
   // Without it the loop would count as stopped for good once nothing was left to do.
   boost::asio::executor_work_guard<boost::asio::io_context::executor_type> keep_going{io.get_executor()};
+  Readiness& readiness = boost::asio::use_service<Readiness>(io);
   boost::asio::steady_timer timer{io};
   std::optional<Instant> timer_at;
   std::optional<boost::asio::signal_set> signals;
@@ -45,7 +48,7 @@ struct RealCore::Impl {
   std::unique_ptr<char[]> scratch;  // where streams read into before they know how much there is
   std::unique_ptr<Network> network;
   std::unique_ptr<Datagrams> datagrams;
-  DirectWrites direct_writes{io};
+  DirectWrites direct_writes{readiness};
   ThreadPool pool{4};
   std::unique_ptr<Compute> compute;
 

@@ -1,6 +1,8 @@
+#include <netinet/in.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "engine/runtime/real/system_file.h"
 #include "engine/runtime/real/test_core.h"
 #include "engine/runtime/timeout.h"
 
@@ -25,6 +27,21 @@ struct RealNetworkTest : TestCore {
     };
     run(connect_both(core, *listener, near, far));
     return {std::move(near), std::move(far)};
+  }
+  /// The same with a plain socket at one end, which acts while the loop does not run.
+  std::pair<Descriptor, StreamPtr> plain_pair() {
+    auto listener = listen();
+    Descriptor plain(::socket(AF_INET, SOCK_STREAM, 0));
+    const sockaddr_in to{AF_INET, htons(listener->local_address().port), {htonl(INADDR_LOOPBACK)}, {}};
+    EXPECT_EQ(::connect(plain.get(), reinterpret_cast<const sockaddr*>(&to), sizeof to), 0);
+    StreamPtr stream;
+    run([](Listener& at, StreamPtr& out) -> Task<void> { out = std::move(*co_await accept(at)); }(*listener, stream));
+    return {std::move(plain), std::move(stream)};
+  }
+  Result<Bytes> read_once(Stream& stream) {
+    Result<Bytes> got = fail(ErrorCode::timeout, "no outcome");
+    run([](Stream& from, Result<Bytes>& out) -> Task<void> { out = co_await read(from, 100); }(stream, got));
+    return got;
   }
 };
 
@@ -72,6 +89,84 @@ TEST_F(RealNetworkTest, ALargeBodyIsFilledExactlyAndAShortOneIsAnError) {
     EXPECT_FALSE(in.take(0, size));
     EXPECT_EQ((co_await receive(to, in, 4096)).error().code, ErrorCode::closed);
   }(*far, sent));
+}
+
+TEST_F(RealNetworkTest, AnEndOrAResetBehindAShortReadIsSeen) {
+  for (const bool resets : {false, true}) {
+    auto [plain, stream] = plain_pair();
+    const linger at_once{.l_onoff = resets, .l_linger = 0};
+    ASSERT_EQ(setsockopt(plain.get(), SOL_SOCKET, SO_LINGER, &at_once, sizeof at_once), 0);
+    ASSERT_EQ(::send(plain.get(), "last", 4, 0), 4);
+    plain = Descriptor();
+    EXPECT_EQ(read_once(*stream), "last");
+    const Result<Bytes> end = read_once(*stream);
+    EXPECT_TRUE(resets ? !end && end.error().code == ErrorCode::closed : end == "");
+    EXPECT_EQ(read_once(*stream), "");
+  }
+}
+
+TEST_F(RealNetworkTest, BytesBehindUrgentDataArrive) {
+  auto [plain, stream] = plain_pair();
+  ASSERT_EQ(::send(plain.get(), "before!", 7, MSG_OOB), 7);
+  ASSERT_EQ(::send(plain.get(), "behind", 6, 0), 6);
+  EXPECT_EQ(read_once(*stream), "before");
+  EXPECT_EQ(read_once(*stream), "behind");
+}
+
+TEST_F(RealNetworkTest, BytesThatCameWhileNoReadWaitedArrive) {
+  auto [plain, stream] = plain_pair();
+  for (const BytesView word : {"one", "two"}) {
+    ASSERT_EQ(::send(plain.get(), word.data(), 3, 0), 3);
+    core.run_until([] { return false; }, 1ms);
+    EXPECT_EQ(read_once(*stream), word);
+  }
+}
+
+TEST_F(RealNetworkTest, MoreReadySocketsThanOneTurnTakesAreAllRead) {
+  std::vector<std::pair<Descriptor, StreamPtr>> pairs(300);
+  for (auto& each : pairs) each = plain_pair();
+  size_t arrived = 0;
+  for (auto& [plain, stream] : pairs) {
+    stream->read(10, [&](Result<Bytes> bytes) { arrived += bytes == "x"; });
+    ASSERT_EQ(::send(plain.get(), "x", 1, 0), 1);
+  }
+  EXPECT_TRUE(core.run_until([&] { return arrived == pairs.size(); }, 10s));
+}
+
+TEST_F(RealNetworkTest, ACallbackMayDestroyOtherReadyStreams) {
+  std::array pairs{plain_pair(), plain_pair()};
+  int calls = 0;
+  for (auto& [plain, stream] : pairs) {
+    stream->read(10, [&](Result<Bytes>) {
+      ++calls;
+      for (auto& each : pairs) each.second.reset();
+    });
+    ASSERT_EQ(::send(plain.get(), "x", 1, 0), 1);
+  }
+  ASSERT_TRUE(core.run_until([&] { return calls > 0; }, 10s));
+  EXPECT_EQ(calls, 1);
+}
+
+TEST_F(RealNetworkTest, MorePiecesThanOneSendTakesPassWhole) {
+  auto [near, far] = pair();
+  Buffers pieces(1000);
+  Bytes sent, got;
+  for (size_t i = 0; i < 3000; ++i) sent += pieces.emplace_back(Bytes(i % 3 * i * 3, static_cast<char>(i))).view();
+  group.spawn(
+      [](Stream& to, Buffers all) -> Task<void> { EXPECT_TRUE(co_await write(to, std::move(all))); }(*near, pieces));
+  run(read_exactly(*far, sent.size(), got));
+  EXPECT_TRUE(got == sent);
+}
+
+TEST_F(RealNetworkTest, CloseEndsAWriteThatWaits) {
+  auto [near, far] = pair();
+  Status outcome;
+  near->write({Bytes(64 << 20, 'x')}, [&](Status status) { outcome = std::move(status); });
+  core.run_until([] { return false; }, 50ms);
+  near->close();
+  EXPECT_TRUE(outcome) << "called inside close()";
+  ASSERT_TRUE(core.run_until([&] { return !outcome; }, 10s));
+  EXPECT_EQ(outcome.error().code, ErrorCode::closed);
 }
 
 TEST_F(RealNetworkTest, MegabytesPassWhole) {
