@@ -120,14 +120,38 @@ TEST(MemtableTree, SameAsASetForKeysOfEveryShape) {
   }
 }
 
+TEST(MemtableTree, SameAsASetWhileStemsGrowAndShrink) {
+  for (const uint64_t seed : {1, 2, 3}) {
+    Compared both;
+    both.state = seed;
+    uint64_t version = 0;
+    // Each run fills nodes with one stem. Later runs and the probes leave a stem at any byte, or end within it.
+    const auto any_stem = [&] { return std::string(both.random() % 70, 's') + "\0sz"[both.random() % 3]; };
+    for (int run = 0; run < 40; ++run) {
+      const std::string stem = any_stem();
+      const uint64_t count = run % 10 == 0 ? 4097 : both.random() % 130;
+      for (uint64_t i = 0; i < count; ++i) {
+        const std::string user = fmt::format("{}{:05}", stem, seed == 1 ? i : both.random() % 5000);
+        both.insert(user, ++version);
+        if (i % 20 == 0) both.check_from(user, version, 3);
+        if (i % 20 == 1) both.check_from(any_stem(), version, 3);
+      }
+      both.insert(any_stem(), ++version);
+    }
+    both.check_all();
+  }
+}
+
 TEST(MemtableTree, TheNextOlderVersionGivesItsPlaceAway) {
-  for (const uint64_t seed : {1, 2, 3, 4}) {
+  for (const uint64_t seed : {1, 2, 3, 4, 5, 6}) {
     Compared both;
     both.state = seed;
     const auto any = [](const char*) { return true; };
+    const std::string stem(seed > 4 ? seed * 4 : 0, 's');
     uint64_t version = 0, older_ones = 0, replaced = 0;
     for (int i = 0; i < 20'000; ++i) {
-      const std::string user = fmt::format("{:03}{}", both.random() % 700, both.random() % 3 == 0 ? "\xff" : "");
+      const std::string user =
+          fmt::format("{}{:03}{}", stem, both.random() % 700, both.random() % 3 == 0 ? "\xff" : "");
       const char* entry = both.entries.emplace_back(entry_of(user, ++version)).c_str();
       if (both.random() % 4 == 0) {
         both.tree.insert(entry);

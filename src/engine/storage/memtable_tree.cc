@@ -13,6 +13,8 @@ namespace {
 
 constexpr size_t fanout = 64;
 constexpr size_t version_bytes = 8;
+/// A stem changes in steps, since each change reads all entries of its node.
+constexpr size_t stem_step_bytes = 8, stem_bytes_max = 48;
 
 uint64_t load_version(const char* at) {
   uint64_t version;
@@ -34,7 +36,10 @@ uint32_t varint(const char*& at) {
 
 KeyPrefix prefix_of(std::string_view user_key) {
   uint64_t words[2] = {};
-  std::memcpy(words, user_key.data(), std::min(user_key.size(), sizeof words));
+  if (user_key.size() >= sizeof words)
+    std::memcpy(words, user_key.data(), sizeof words);  // without a call
+  else
+    std::memcpy(words, user_key.data(), user_key.size());
   return static_cast<KeyPrefix>(__builtin_bswap64(words[0])) << 64 | __builtin_bswap64(words[1]);
 }
 
@@ -67,14 +72,11 @@ int compare(const EntryKey& a, const EntryKey& b) {
 
 /// What is looked for: the key, and whether its equal is on the left of the place.
 struct MemtableTree::Probe {
-  KeyPrefix prefix;
   EntryKey key;
   bool after;
 
-  Probe(const EntryKey& of, bool behind) : prefix(prefix_of(of.user)), key(of), after(behind) {}
   /// Whether that entry is on the left of the place.
-  bool passes(KeyPrefix its_prefix, const char* entry) const {
-    if (its_prefix != prefix) return its_prefix < prefix;
+  bool passes(const char* entry) const {
     const int order = compare(EntryKey::of(entry), key);
     return after ? order <= 0 : order < 0;
   }
@@ -83,21 +85,48 @@ struct MemtableTree::Probe {
 /// Of a leaf: its entries. Of an inner node: the least entry that each child had when it was split off.
 struct MemtableTree::Node {
   size_t count = 0;
+  /// Searches begin here. An inner node's first child takes everything below the second, and its entry may be gone.
+  uint32_t first = 0;
+  /// All user keys from `first` on begin with the stem, and their prefixes are of the bytes behind it.
+  uint32_t stem_bytes = 0;
+  char stem_room[stem_bytes_max];
   KeyPrefix prefixes[fanout];
   const char* entries[fanout];
+
+  std::string_view stem() const { return {stem_room, stem_bytes}; }
+  std::string_view user_key(size_t at) const { return EntryKey::of(entries[at]).user; }
+  bool has_user_key(size_t at, std::string_view key) const {
+    return key.size() >= stem_bytes && prefixes[at] == prefix_of(key.substr(stem_bytes)) && user_key(at) == key;
+  }
 
   void put(size_t at, const char* entry) {
     std::copy_backward(prefixes + at, prefixes + count, prefixes + count + 1);
     std::copy_backward(entries + at, entries + count, entries + count + 1);
-    prefixes[at] = prefix_of(EntryKey::of(entry).user);
     entries[at] = entry;
     ++count;
+    const std::string_view key = user_key(at);
+    if (key.starts_with(stem()))
+      prefixes[at] = prefix_of(key.substr(stem_bytes));
+    else
+      choose_stem();
   }
   void move_from(Node& left, size_t at) {
     count = left.count - at;
+    stem_bytes = left.stem_bytes;
+    left.stem().copy(stem_room, stem_bytes);
     std::copy(left.prefixes + at, left.prefixes + left.count, prefixes);
     std::copy(left.entries + at, left.entries + left.count, entries);
     left.count = at;
+    left.choose_stem();
+    if (count > first) choose_stem();
+  }
+  void choose_stem() {
+    const std::string_view least = user_key(first), greatest = user_key(count - 1);
+    const auto common = static_cast<size_t>(std::ranges::mismatch(least, greatest).in1 - least.begin());
+    const std::string_view chosen = least.substr(0, std::min(common - common % stem_step_bytes, stem_bytes_max));
+    if (chosen == stem()) return;
+    stem_bytes = static_cast<uint32_t>(chosen.copy(stem_room, chosen.size()));
+    for (size_t at = first; at < count; ++at) prefixes[at] = prefix_of(user_key(at).substr(stem_bytes));
   }
 };
 
@@ -107,8 +136,9 @@ struct MemtableTree::Leaf : Node {
 };
 
 struct MemtableTree::Inner : Node {
-  Node* children[fanout];
+  Node* children[fanout]{};
 
+  Inner() { first = 1; }
   void put_child(size_t at, const char* entry, Node* child) {
     std::copy_backward(children + at, children + count, children + count + 1);
     children[at] = child;
@@ -123,12 +153,16 @@ MemtableTree::MemtableTree() {
 
 MemtableTree::~MemtableTree() = default;
 
-/// The first place, `from` or behind it, whose entry the probe does not pass.
-size_t MemtableTree::lower_bound(const Node& node, size_t from, const Probe& probe) {
-  size_t low = from, high = node.count;
+/// The first place whose entry the probe does not pass.
+size_t MemtableTree::lower_bound(const Node& node, const Probe& probe) {
+  size_t low = node.first, high = node.count;
+  const int stem_order = probe.key.user.substr(0, node.stem_bytes).compare(node.stem());
+  if (stem_order != 0) return stem_order < 0 ? low : high;
+  const KeyPrefix prefix = prefix_of(probe.key.user.substr(node.stem_bytes));
   while (low < high) {
     const size_t middle = (low + high) / 2;
-    if (probe.passes(node.prefixes[middle], node.entries[middle]))
+    const KeyPrefix other = node.prefixes[middle];
+    if (other != prefix ? other < prefix : probe.passes(node.entries[middle]))
       low = middle + 1;
     else
       high = middle;
@@ -142,22 +176,20 @@ MemtableTree::Leaf* MemtableTree::descend(const Probe& probe, std::vector<Inner*
   for (size_t level = 0; level < height_; ++level) {
     auto* inner = static_cast<Inner*>(node);
     if (path != nullptr) path->push_back(inner);
-    // The first child takes everything below the second.
-    node = inner->children[lower_bound(*inner, 1, probe) - 1];
+    node = inner->children[lower_bound(*inner, probe) - 1];
   }
   return static_cast<Leaf*>(node);
 }
 
 const char* MemtableTree::insert(const char* entry, const std::function<bool(const char*)>& may_go) {
   const EntryKey key = EntryKey::of(entry);
-  const Probe probe(key, true);
+  const Probe probe{.key = key, .after = true};
   path_.clear();
   Leaf* leaf = descend(probe, &path_);
-  const size_t at = lower_bound(*leaf, 0, probe);
+  const size_t at = lower_bound(*leaf, probe);
   // Nodes above know a leaf by its first entry. That one stays: what comes before it has its place at the end of the
   // leaf before. Only in the first leaf it may go, because no search compares with the first child's first entry.
-  if (may_go && at < leaf->count && leaf->prefixes[at] == probe.prefix &&
-      EntryKey::of(leaf->entries[at]).user == key.user && may_go(leaf->entries[at]))
+  if (may_go && at < leaf->count && leaf->has_user_key(at, key.user) && may_go(leaf->entries[at]))
     return std::exchange(leaf->entries[at], entry);
   put(leaf, at, entry);
   return nullptr;
@@ -190,7 +222,7 @@ void MemtableTree::grow(std::vector<Inner*>& path, Node* right) {
   while (!path.empty()) {
     Inner* parent = path.back();
     path.pop_back();
-    size_t at = lower_bound(*parent, 1, Probe(EntryKey::of(least), true));
+    size_t at = lower_bound(*parent, {.key = EntryKey::of(least), .after = true});
     if (parent->count < fanout) return parent->put_child(at, least, right);
     inner_.push_back(std::make_unique<Inner>());
     Inner* split = inner_.back().get();
@@ -215,9 +247,9 @@ void MemtableTree::grow(std::vector<Inner*>& path, Node* right) {
 }
 
 MemtableTree::Place MemtableTree::find(const EntryKey& key, bool after) const {
-  const Probe probe(key, after);
+  const Probe probe{.key = key, .after = after};
   const Leaf* leaf = descend(probe, nullptr);
-  return {leaf, lower_bound(*leaf, 0, probe)};
+  return {leaf, lower_bound(*leaf, probe)};
 }
 
 size_t MemtableTree::copy_forward(Place place, std::span<const char*> out) {
@@ -242,10 +274,12 @@ size_t MemtableTree::copy_backward(Place place, std::span<const char*> out) {
   return filled;
 }
 
+/// Null below a node with a stem, where the first bytes of a key do not tell the way.
 const MemtableTree::Leaf* MemtableTree::leaf_near(KeyPrefix prefix) const {
   const Node* node = root_;
   for (size_t level = 0; level < height_; ++level) {
     const auto* inner = static_cast<const Inner*>(node);
+    if (inner->stem_bytes > 0) return nullptr;
     const KeyPrefix* behind = std::upper_bound(inner->prefixes + 1, inner->prefixes + inner->count, prefix);
     node = inner->children[behind - inner->prefixes - 1];
   }
@@ -255,21 +289,24 @@ const MemtableTree::Leaf* MemtableTree::leaf_near(KeyPrefix prefix) const {
 void MemtableTree::prefetch(std::span<const KeyPrefix> keys) const {
   constexpr size_t at_once = 32, line_bytes = 64, entry_lines = 3;
   struct Near {
+    KeyPrefix key;
     const Leaf* leaf;
     const char* const* entry;
   };
   std::array<Near, at_once> near;
   for (; !keys.empty(); keys = keys.subspan(std::min(at_once, keys.size()))) {
-    const size_t count = std::min(at_once, keys.size());
-    for (size_t i = 0; i < count; ++i) {
-      near[i].leaf = leaf_near(keys[i]);
-      const char* leaf = reinterpret_cast<const char*>(near[i].leaf);
+    size_t count = 0;
+    for (const KeyPrefix key : keys.first(std::min(at_once, keys.size()))) {
+      const Leaf* found = leaf_near(key);
+      if (found == nullptr) continue;
+      near[count++] = {.key = key, .leaf = found, .entry = nullptr};
+      const char* leaf = reinterpret_cast<const char*>(found);
       for (size_t at = 0; at < offsetof(Node, entries); at += line_bytes) __builtin_prefetch(leaf + at);
     }
     for (size_t i = 0; i < count; ++i) {
       const Leaf& leaf = *near[i].leaf;
       const size_t at =
-          static_cast<size_t>(std::lower_bound(leaf.prefixes, leaf.prefixes + leaf.count, keys[i]) - leaf.prefixes);
+          static_cast<size_t>(std::lower_bound(leaf.prefixes, leaf.prefixes + leaf.count, near[i].key) - leaf.prefixes);
       near[i].entry = at < leaf.count ? &leaf.entries[at] : nullptr;
       if (near[i].entry != nullptr) __builtin_prefetch(static_cast<const void*>(near[i].entry), 1);
     }

@@ -33,8 +33,9 @@ size_t entry_bytes(const char* entry);
 /// Negative, 0 or positive.
 int compare(const EntryKey& a, const EntryKey& b);
 
-/// Beside each pointer a node holds the first 16 bytes of the user key, so that a search looks at few entries. Entries
-/// belong to the caller and must outlive the tree. One thread at a time.
+/// Beside each pointer a node holds 16 bytes of the user key, so that a search looks at few entries: those behind the
+/// **stem** that all keys of the node share. Entries belong to the caller and must outlive the tree. One thread at a
+/// time.
 class MemtableTree {
  public:
   MemtableTree();
@@ -73,7 +74,7 @@ class MemtableTree {
     size_t at;
   };
 
-  static size_t lower_bound(const Node& node, size_t from, const Probe& probe);
+  static size_t lower_bound(const Node& node, const Probe& probe);
   void put(Leaf* leaf, size_t at, const char* entry);
   const Leaf* leaf_near(KeyPrefix prefix) const;
   Leaf* descend(const Probe& probe, std::vector<Inner*>* path) const;
