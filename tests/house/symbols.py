@@ -24,9 +24,8 @@ PURE_C = {
     "__dso_handle", "__libc_single_threaded", "__stack_chk_fail", "_GLOBAL_OFFSET_TABLE_", "__tls_get_addr",
     "__errno_location", "__gxx_personality_v0", "__dynamic_cast", "__assert_fail", "__popcountdi2",
     # Hashes of OpenSSL, over memory.
-    "EVP_sha1", "EVP_sha256", "EVP_Digest", "EVP_EncodeBlock", "EVP_DecodeBlock", "HMAC", "PKCS5_PBKDF2_HMAC", "CRYPTO_memcmp",
-    "EVP_sha224", "EVP_sha384", "EVP_sha3_224", "EVP_sha3_256", "EVP_sha3_384", "EVP_sha3_512",
-    "EVP_md5", "EVP_sha512", "EVP_ripemd160", "ERR_set_mark", "ERR_pop_to_mark",
+    "EVP_sha256", "EVP_sha512", "EVP_Digest", "EVP_EncodeBlock", "EVP_DecodeBlock", "HMAC", "PKCS5_PBKDF2_HMAC",
+    "CRYPTO_memcmp", "ERR_set_mark", "ERR_pop_to_mark",
     # Its ciphers, signatures and key exchange, with given keys; and addresses as text.
     "ERR_clear_error", "EVP_chacha20_poly1305", "d2i_PUBKEY", "inet_ntop", "inet_pton",
     # Compression and checksums.

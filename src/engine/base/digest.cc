@@ -3,16 +3,23 @@
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
 
+#include <array>
+
 #include "engine/base/assert.h"
 
 namespace asterism {
 
+/// Fetched once: with EVP_sha1() and its like, OpenSSL 3 searches its providers for each digest.
 static const EVP_MD* evp_algorithm(Digest kind) {
   // In the order of the enum.
-  constexpr const EVP_MD* (*algorithms[])() = {EVP_md5,      EVP_sha1,     EVP_sha224,   EVP_sha256,
-                                               EVP_sha384,   EVP_sha512,   EVP_sha3_224, EVP_sha3_256,
-                                               EVP_sha3_384, EVP_sha3_512, EVP_ripemd160};
-  return algorithms[static_cast<size_t>(kind)]();
+  static constexpr std::array names{"MD5",      "SHA1",     "SHA224",   "SHA256",   "SHA384",   "SHA512",
+                                    "SHA3-224", "SHA3-256", "SHA3-384", "SHA3-512", "RIPEMD160"};
+  static const auto algorithms = [] {
+    std::array<const EVP_MD*, names.size()> fetched{};
+    for (size_t i = 0; i < names.size(); ++i) fetched[i] = EVP_MD_fetch(nullptr, names[i], nullptr);
+    return fetched;
+  }();
+  return algorithms[static_cast<size_t>(kind)];
 }
 
 Bytes digest_of(Digest kind, BytesView bytes) {
