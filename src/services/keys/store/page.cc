@@ -16,7 +16,7 @@ struct PageReader {
   const char* const end;
 
   /// Afterwards `at` lies behind `end` if the number does.
-  uint64_t number() {
+  [[gnu::always_inline]] uint64_t number() {
     if (at >= end) [[unlikely]]
       return fail();
     uint64_t number = static_cast<uint8_t>(*at++);
