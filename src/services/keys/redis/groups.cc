@@ -8,8 +8,8 @@ namespace asterism::keys {
 namespace {
 
 constexpr RpcMethod groups_rpc = 800;
-/// The cache of records has so many times the service's share of the memory: a sixteenth of a node's budget.
-constexpr uint64_t cache_shares = 4, cache_bytes_min = 64 << 10;
+/// The cache of records has so many times the service's share of the memory: an eighth of a node's budget.
+constexpr uint64_t cache_shares = 8, cache_bytes_min = 64 << 10;
 constexpr size_t question_bytes_wanted = 512 << 10, question_reads_max = 256;
 
 Task<Result<OutcomePtr>> receive(OneShot<OutcomePtr>& outcome) { co_return co_await outcome.receive(); }

@@ -4,25 +4,32 @@
 
 #include "engine/base/assert.h"
 #include "engine/base/hash.h"
+#include "engine/base/memory_allowance.h"
+#include "services/keys/store/layout.h"
 
 namespace asterism::keys {
 
 static constexpr unsigned tag_shift = 52;
 
-/// The table takes an eighth, which is a slot for every 56 bytes of the ring.
+/// The table takes an eighth, which is a slot for every 56 bytes of the blocks.
 RecordCache::RecordCache(size_t bytes)
-    : buckets_(bytes / 8 / (bucket_slots * sizeof(Slot))), ring_bytes_(bytes - bytes / 8) {
+    : buckets_(bytes / 8 / (bucket_slots * sizeof(Slot))), blocks_bytes_max_(bytes - bytes / 8) {
   ASSERT(bytes >= 64 << 10);
 }
 
 std::span<RecordCache::Slot> RecordCache::bucket_of(uint64_t hash) const {
-  return {slots_.get() + hash % buckets_ * bucket_slots, bucket_slots};
+  // Scales 32 bits of the hash, since a division would take longer than the rest.
+  const size_t bucket = static_cast<uint32_t>(hash) * buckets_ >> 32;
+  return {slots_.get() + bucket * bucket_slots, bucket_slots};
+}
+
+char* RecordCache::record_at(const Slot& slot) const {
+  return blocks_[(slot.position - begin_) / block_bytes].get() + slot.position % block_bytes;
 }
 
 RecordCache::Slot* RecordCache::slot_of(uint64_t hash, uint32_t owner, BytesView key) const {
   for (Slot& slot : bucket_of(hash)) {
-    const bool is_overwritten = slot.position == 0 || slot.position + ring_bytes_ < end_;
-    if (slot.tag != hash >> tag_shift || is_overwritten) continue;
+    if (slot.tag != hash >> tag_shift || slot.position < begin_) continue;
     const char* record = record_at(slot);
     Header header;
     std::memcpy(&header, record, sizeof header);
@@ -41,10 +48,20 @@ std::optional<std::optional<BytesView>> RecordCache::find(uint32_t owner, BytesV
   return BytesView(record + sizeof header + header.key_bytes, header.value_bytes);
 }
 
+/// The last block comes on top, since it is only partly used.
+void RecordCache::evict_blocks() {
+  for (; blocks_.size() > 1 + allowed_bytes(blocks_bytes_max_) / block_bytes; begin_ += block_bytes)
+    blocks_.pop_front();
+}
+
 /// In the place of the bucket's oldest.
 RecordCache::Slot& RecordCache::add_slot(uint64_t hash, size_t record_bytes) {
-  const size_t before_wrap = ring_bytes_ - end_ % ring_bytes_;
-  if (record_bytes > before_wrap) end_ += before_wrap;
+  const uint64_t blocks_end = begin_ + blocks_.size() * block_bytes;
+  if (end_ + record_bytes > blocks_end) {
+    end_ = blocks_end;
+    blocks_.push_back(std::make_unique_for_overwrite<char[]>(block_bytes));
+  }
+  ASSERT(end_ % block_bytes + record_bytes <= block_bytes);
   Slot& slot =
       *std::ranges::min_element(bucket_of(hash), {}, [](const Slot& each) -> uint64_t { return each.position; });
   slot = {.tag = hash >> tag_shift, .position = end_};
@@ -53,10 +70,8 @@ RecordCache::Slot& RecordCache::add_slot(uint64_t hash, size_t record_bytes) {
 }
 
 void RecordCache::keep(uint32_t owner, BytesView key, std::optional<BytesView> value) {
-  if (slots_ == nullptr) {
-    slots_ = std::make_unique<Slot[]>(buckets_ * bucket_slots);
-    ring_ = std::make_unique_for_overwrite<char[]>(ring_bytes_);
-  }
+  if (slots_ == nullptr) slots_ = std::make_unique<Slot[]>(buckets_ * bucket_slots);
+  evict_blocks();
   const uint64_t hash = xxh3(key, owner);
   const BytesView bytes = value.value_or(BytesView());
   const size_t size = key.size() + bytes.size();
@@ -64,10 +79,14 @@ void RecordCache::keep(uint32_t owner, BytesView key, std::optional<BytesView> v
   Header header;
   if (slot != nullptr) std::memcpy(&header, record_at(*slot), sizeof header);
   if (slot == nullptr || size > header.room) {
+    // A new key has just been read as missing. That record gives its room back.
+    const bool is_newest = slot != nullptr && slot->position + sizeof header + header.room == end_;
+    const bool ends_its_block = end_ % block_bytes == 0;  // an empty block may follow it
+    if (is_newest && !ends_its_block) end_ = slot->position;
     if (slot != nullptr) *slot = {};
     if (size > record_bytes_max) return;
     // A record that has grown is likely to grow again.
-    header.room = static_cast<uint16_t>(slot == nullptr ? size : size + size / 8);
+    header.room = static_cast<uint16_t>(header.exists ? size + size / 8 : size);
     slot = &add_slot(hash, sizeof header + header.room);
   }
   header = {.owner = owner,
@@ -80,21 +99,25 @@ void RecordCache::keep(uint32_t owner, BytesView key, std::optional<BytesView> v
   std::ranges::copy(bytes, std::ranges::copy(key, record + sizeof header).out);
 }
 
+/// The index of expiries is only scanned, and would evict records that are read.
+static bool is_worth_caching(BytesView key) { return !key.starts_with(layout::expiry_kind); }
+
 Result<std::optional<Bytes>> CachedMap::get(BytesView key) const {
   if (const auto kept = cache_.find(owner_, key)) return std::optional<Bytes>(*kept);
   Result<std::optional<Bytes>> value = map_.get(key);
-  if (value) cache_.keep(owner_, key, *value);
+  if (value && is_worth_caching(key)) cache_.keep(owner_, key, *value);
   return value;
 }
 
 Status CachedMap::apply(std::span<const Change> changes) {
   TRY_STATUS(map_.apply(changes));
-  for (const Change& change : changes) cache_.keep(owner_, change.key, change.value);
+  for (const Change& change : changes)
+    if (is_worth_caching(change.key)) cache_.keep(owner_, change.key, change.value);
   return {};
 }
 
 Status CachedMap::write(BytesView key, std::optional<Bytes> value) {
-  cache_.keep(owner_, key, value);
+  if (is_worth_caching(key)) cache_.keep(owner_, key, value);
   Status written = map_.write(key, std::move(value));
   if (!written) forget();
   return written;

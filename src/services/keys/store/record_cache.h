@@ -2,20 +2,21 @@
 // much.
 #pragma once
 
+#include <deque>
 #include <memory>
 
 #include "engine/storage/ordered_map.h"
 
 namespace asterism::keys {
 
-/// Records lie in a ring, where the newest overwrite the oldest, and are found by a table of their hashes. It takes
-/// memory as it fills. Pure; one thread at a time.
+/// Records are appended to blocks, of which the oldest are evicted, and are found by a table of their hashes. It takes
+/// memory as it fills, and gives blocks back while the node is short of memory. Pure; one thread at a time.
 class RecordCache {
  public:
   /// With its key. A larger record is not kept.
   static constexpr size_t record_bytes_max = 4096;
 
-  /// Of ring and table together; at least 64 KiB.
+  /// Of blocks and table together; at least 64 KiB.
   explicit RecordCache(size_t bytes);
 
   /// A number under which no record is kept yet.
@@ -35,19 +36,21 @@ class RecordCache {
   };
   struct Slot {
     uint64_t tag : 12 = 0;
-    uint64_t position : 52 = 0;  // counts all bytes ever written, from ring_bytes_ on; 0: empty
+    uint64_t position : 52 = 0;  // counts all bytes ever written, from block_bytes on; 0: empty
   };
-  static constexpr size_t bucket_slots = 8;
+  static constexpr size_t bucket_slots = 8, block_bytes = 32 << 10;
 
   std::span<Slot> bucket_of(uint64_t hash) const;
   Slot* slot_of(uint64_t hash, uint32_t owner, BytesView key) const;
-  char* record_at(const Slot& slot) const { return ring_.get() + slot.position % ring_bytes_; }
+  char* record_at(const Slot& slot) const;
+  void evict_blocks();
   Slot& add_slot(uint64_t hash, size_t record_bytes);
 
-  const size_t buckets_, ring_bytes_;
-  std::unique_ptr<Slot[]> slots_;  // both are made at the first keep()
-  std::unique_ptr<char[]> ring_;
-  uint64_t end_ = ring_bytes_;
+  const size_t buckets_, blocks_bytes_max_;
+  std::unique_ptr<Slot[]> slots_;  // made at the first keep()
+  std::deque<std::unique_ptr<char[]>> blocks_;
+  uint64_t begin_ = block_bytes;  // the position of the first block
+  uint64_t end_ = begin_;         // behind the newest record, in the last block
   uint32_t owners_ = 0;
 };
 

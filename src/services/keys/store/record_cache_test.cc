@@ -4,6 +4,9 @@
 
 #include <random>
 
+#include "engine/base/memory_allowance.h"
+#include "services/keys/store/layout.h"
+
 namespace asterism::keys {
 namespace {
 
@@ -21,7 +24,7 @@ Status put_record(OrderedMap& map, Bytes key, std::optional<Bytes> value) {
   return map.apply({&change, 1});
 }
 
-TEST(RecordCache, AnswersAsTheMapsDoWhileTheRingWraps) {
+TEST(RecordCache, AnswersAsTheMapsDoWhileBlocksAreEvicted) {
   std::mt19937 random(7);
   RecordCache cache(64 << 10);
   std::array<GetCountingMap, 2> maps;
@@ -51,6 +54,48 @@ TEST(RecordCache, KeepsWhatFitsHoweverOftenItIsWritten) {
     ASSERT_TRUE(put_record(cached, std::to_string(round % 2000), Bytes(100, 'v')));
   for (int key = 0; key < 2000; ++key) ASSERT_TRUE(cached.get(std::to_string(key)));
   EXPECT_LT(map.gets, 5u);
+}
+
+TEST(RecordCache, ANewKeyTakesRoomOnceAndItsExpiryNone) {
+  RecordCache cache(1 << 20);
+  GetCountingMap map;
+  CachedMap cached(map, cache);
+  const auto name = [](int key) { return Bytes(900, 'k') + std::to_string(key); };
+  for (int key = 0; key < 900; ++key) {
+    ASSERT_EQ(*cached.get(name(key)), std::nullopt);
+    ASSERT_TRUE(cached.write(name(key), Bytes(100, 'v')));
+    ASSERT_TRUE(cached.write(layout::expiry(1, 1, name(key)), ""));
+  }
+  for (int key = 0; key < 900; ++key) ASSERT_EQ(*cached.get(name(key)), Bytes(100, 'v'));
+  EXPECT_EQ(map.gets, 900u);
+  const Bytes expiry = layout::expiry(1, 1, name(0));
+  EXPECT_EQ(*cached.get(expiry), "");
+  ASSERT_TRUE(cached.write(expiry, std::nullopt));
+  EXPECT_EQ(*cached.get(expiry), std::nullopt);
+}
+
+TEST(RecordCache, TheLastRecordOfAFullBlockGrowsIntoTheNext) {
+  // With its header, one of these sizes divides a block.
+  for (size_t bytes = 2020; bytes < 2048; ++bytes) {
+    RecordCache cache(1 << 20);
+    for (char key = 'a'; key <= 'q'; ++key) cache.keep(1, {&key, 1}, Bytes(bytes, key));
+    cache.keep(1, "q", Bytes(RecordCache::record_bytes_max, 'q'));
+    cache.keep(1, "p", Bytes(3000, 'p'));
+    EXPECT_FALSE(cache.find(1, "q"));
+    EXPECT_EQ(cache.find(1, "p").value(), Bytes(3000, 'p'));
+  }
+}
+
+TEST(RecordCache, EvictsItsOldestWhileTheNodeIsShortOfMemory) {
+  RecordCache cache(1 << 20);
+  const Bytes value(1000, 'v');
+  for (int key = 0; key < 900; ++key) cache.keep(1, std::to_string(key), value);
+  EXPECT_TRUE(cache.find(1, "0"));
+  memory_allowance = least_memory_allowance;
+  cache.keep(1, "899", value);
+  memory_allowance = whole_memory_allowance;
+  EXPECT_FALSE(cache.find(1, "750"));
+  EXPECT_TRUE(cache.find(1, "850"));
 }
 
 TEST(RecordCache, ForgetsAMapThatWasReplaced) {
