@@ -101,9 +101,9 @@ Task<void> KeyGroups::ask_all(uint32_t group) {
 Task<Status> KeyGroups::ask(uint32_t group, std::vector<Read>& reads, Bytes question) {
   CO_TRY(const std::optional<Bytes> bytes, co_await set_.query(group, std::move(question), deadline()));
   size_t answered = 0;
-  for (ProtoReader field(bytes ? *bytes : BytesView()); answered < reads.size() && field.next();)
-    reads[answered++].outcome.send(decode_outcome(field.bytes()));
-  if (answered == 0) co_return fail(ErrorCode::corrupt, "an answer is malformed");
+  ProtoReader field(bytes ? *bytes : BytesView());
+  while (answered < reads.size() && field.next()) reads[answered++].outcome.send(decode_outcome(field.bytes()));
+  if (answered == 0 || field.failed()) co_return fail(ErrorCode::corrupt, "an answer is malformed");
   for (; reads.size() > answered; reads.pop_back()) reads_[group].waiting.push_front(std::move(reads.back()));
   co_return Status();
 }

@@ -187,12 +187,14 @@ OutcomePtr Machine::read(const Calls& calls, Stage::Mode mode, std::function<voi
 Result<Bytes> Machine::answer_reads(BytesView reads) const {
   Bytes answer;
   bool was_costly = false;
-  for (ProtoReader field(reads); field.next();) {
+  ProtoReader field(reads);
+  while (field.next()) {
     TRY(const Calls calls, Calls::in(field.bytes()));
     const Bytes outcome = read(calls, Stage::Mode::read, [&] { was_costly = true; })->encode();
     append_fields(answer, [&](auto& out) { out.item(proto::Outcomes::kOutcomesFieldNumber, outcome); });
     if (answer.size() >= answers_bytes_wanted || was_costly || !spend_work(1)) break;
   }
+  if (field.failed()) return fail(ErrorCode::corrupt, "a malformed question");
   return answer;
 }
 
