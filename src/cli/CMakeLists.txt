@@ -12,9 +12,9 @@ if(NOT CMAKE_BUILD_TYPE STREQUAL "Sanitize")
 endif()
 set_target_properties(asterism PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
 
-# Built only when named: loads for bench/log and bench/ledgers.
+# Built only when named: loads for bench/log, bench/keys and bench/ledgers.
 if(NOT ASTERISM_FUZZERS)
-  foreach(load log_load ledger_load)
+  foreach(load log_load keys_load ledger_load)
     add_executable(${load} EXCLUDE_FROM_ALL ${CMAKE_SOURCE_DIR}/bench/${load}.cc)
     target_link_libraries(${load} PRIVATE asterism_cli)
     set_target_properties(${load} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
