@@ -26,6 +26,19 @@ Result<Bytes> without_topic_ids(BytesView key, Bytes value) {
   return sink.SerializeAsString();
 }
 
+/// For a pair list of progress. A backup has a key for each row, so the spans do not hold for it.
+Result<Bytes> without_row_spans(BytesView list) {
+  TRY(const auto pairs, read_pair_list(list));
+  PairListWriter saved;
+  for (const auto& [key, value] : pairs) {
+    proto::Progress progress;
+    TRY_STATUS(group_set::parse(value.value_or(""), progress));
+    progress.clear_row_spans();
+    saved.add(key, progress.SerializeAsString());
+  }
+  return saved.take();
+}
+
 /// Gives the definitions the ids from `first` on, in their order.
 Status renumber(proto::CatalogChange& saved, RelationId first) {
   std::map<RelationId, RelationId> ids;
@@ -107,7 +120,10 @@ Task<SqlStatus> StreamsBackup::save_flow(uint32_t flow, std::vector<StoreId> sto
   for (int i = 0; i < open.ranges_size(); ++i) {
     for (RangeReader range(opened.cursor, std::move(*opened.reply.mutable_pages(i)), open.ranges(i).to());
          !range.has_ended();) {
-      CO_TRY(const Bytes pairs, co_await range.next());
+      CO_TRY(Bytes pairs, co_await range.next());
+      if (open.ranges(i).from().starts_with(layout::all_progress)) {
+        CO_TRY(pairs, without_row_spans(pairs));
+      }
       Bytes record;
       ByteWriter(record).varint(flow);
       if (!pairs.empty()) CO_TRY_STATUS(co_await out.add("", record + pairs));

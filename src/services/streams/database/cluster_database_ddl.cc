@@ -48,6 +48,7 @@ Task<SqlStatus> write_copy(FlowClient& client, uint32_t flow, StoreId store, pro
   progress.clear_outbox_end();
   progress.clear_outbox_records();
   progress.clear_refused_entry();
+  progress.clear_row_spans();
   PairListWriter moved;
   moved.add(layout::progress(store), progress.SerializeAsString());
   const Bytes prefix = layout::data(store);

@@ -10,7 +10,7 @@ namespace {
 
 /// A lookup of one row reads its whole block.
 constexpr size_t block_bytes = 8 << 10;
-/// A longer row gains little, and would be repeated in its block's key.
+/// A longer row gains little, and would make its block's key long.
 constexpr size_t packed_row_bytes_max = block_bytes / 8;
 /// A step's rows are placed in stretches of this size. Each goes into blocks as a whole, or not at all.
 constexpr size_t stretch_bytes = 4 * block_bytes, stretch_rows_min = 16;
@@ -18,6 +18,10 @@ constexpr size_t stretch_bytes = 4 * block_bytes, stretch_rows_min = 16;
 constexpr size_t rewriting_max = 3;
 /// For all of a view's stretches in one step, so that a large step does not grow several times over.
 constexpr size_t step_rewritten_bytes_max = 8 << 20;
+/// A span's bounds are prefixes of rows, because each step stores them.
+constexpr size_t span_bound_bytes_max = 32;
+/// A scan reads so many bytes of blocks, and then the single rows among them.
+constexpr size_t scanned_at_once_bytes = 2 * block_bytes;
 
 struct PackedRow {
   BytesView row;
@@ -38,14 +42,18 @@ struct StoredBlock {
   Bytes last_row;
   Bytes value;
 
-  BytesView first_row() const { return ByteReader(value).sized(); }
+  BytesView first_row() const {
+    const BytesView first = ByteReader(value).sized();
+    return first.empty() ? last_row : first;
+  }
 
-  /// The rows are views of `value`.
+  /// The rows are views of this block.
   Status unpack_to(PackedRows& rows) const {
     ByteReader in(value);
     do {
       rows.push_back({.row = in.sized(), .weight = in.varint()});
     } while (!in.at_end());
+    if (rows.back().row.empty()) rows.back().row = last_row;
     if (in.failed() || rows.back().row != last_row) return fail(ErrorCode::corrupt, "a block of rows is malformed");
     return {};
   }
@@ -57,6 +65,12 @@ Status scan_blocks(const OrderedMap& map, StoreId store, BytesView row, const au
   return map.scan(Bytes(prefix).append(row), layout::end_of(prefix), [&](BytesView key, BytesView value) {
     return visit(StoredBlock{.last_row = Bytes(key.substr(prefix.size())), .value = Bytes(value)});
   });
+}
+
+void include_in_span(proto::KeyRange& span, BytesView least_row, BytesView greatest_row) {
+  ASSERT(least_row <= greatest_row);
+  if (span.to().empty() || least_row < span.from()) span.set_from(Bytes(least_row.substr(0, span_bound_bytes_max)));
+  if (greatest_row >= span.to()) span.set_to(layout::end_of(greatest_row.substr(0, span_bound_bytes_max)));
 }
 
 /// Both are in order, and have each row once.
@@ -83,10 +97,12 @@ Status put_blocks(StoreId store, const PackedRows& rows, Overlay& overlay) {
     Bytes value;
     value.reserve(all_bytes / count);
     ByteWriter out(value);
-    for (; packed_bytes < all_bytes * number / count; ++next) {
-      out.sized(next->row);
-      out.varint(next->weight);
+    const size_t end_bytes = all_bytes * number / count;
+    for (; packed_bytes < end_bytes; ++next) {
       packed_bytes += size_in_block(*next);
+      const bool is_last = packed_bytes >= end_bytes;
+      out.sized(is_last ? BytesView() : next->row);
+      out.varint(next->weight);
     }
     ASSERT(!value.empty());
     TRY_STATUS(overlay.put(layout::blocks(store).append(std::prev(next)->row), std::move(value)));
@@ -95,16 +111,22 @@ Status put_blocks(StoreId store, const PackedRows& rows, Overlay& overlay) {
   return {};
 }
 
+/// A few rows are packed only if they continue a view that ends in a block. That keeps its two spans apart.
+bool is_worth_packing(const PackedRows& stretch, const proto::RowSpans& spans) {
+  if (stretch.size() >= stretch_rows_min) return true;
+  const bool ends_in_block = spans.single().to() < spans.packed().to();
+  return ends_in_block && !stretch.empty() && spans.packed().to() <= stretch.front().row;
+}
+
 /// False if the stretch is too thin among the stored blocks; then nothing is changed. It deducts what it writes again
 /// from `rewritable_bytes`.
 Result<bool> add_stretch(StoreId store, const PackedRows& stretch, size_t& rewritable_bytes, Overlay& overlay) {
-  if (stretch.size() < stretch_rows_min) return false;
   const size_t rewritten_bytes_max = std::min(rewriting_max * size_in_blocks(stretch), rewritable_bytes);
   std::vector<StoredBlock> overlapped;
   size_t rewritten_bytes = 0;
   TRY_STATUS(scan_blocks(overlay, store, stretch.front().row, [&](StoredBlock block) {
     if (block.first_row() > stretch.back().row) return false;
-    rewritten_bytes += block.value.size();
+    rewritten_bytes += block.last_row.size() + block.value.size();
     overlapped.push_back(std::move(block));
     return rewritten_bytes <= rewritten_bytes_max;
   }));
@@ -120,7 +142,7 @@ Result<bool> add_stretch(StoreId store, const PackedRows& stretch, size_t& rewri
   return true;
 }
 
-/// Scans [from, to) of the map, together with rows of a block that lie in that range. Says whether to go on.
+/// Scans [from, to) of the map, together with rows of blocks that lie in that range. Says whether to go on.
 Result<bool> scan_beside_block(const OrderedMap& map, StoreId store, BytesView from, BytesView to,
                                std::span<const PackedRow> rows, const OrderedMap::Visit& visit) {
   Bytes packed_key = layout::rows(store);
@@ -148,14 +170,36 @@ Result<bool> scan_beside_block(const OrderedMap& map, StoreId store, BytesView f
 
 }  // namespace
 
-Result<SortedWeights> add_to_blocks(StoreId store, const SortedWeights& rows, Overlay& overlay) {
+Result<proto::RowSpans> initial_row_spans(const OrderedMap& map, StoreId store) {
+  const auto probe = [&](const Bytes& prefix, proto::KeyRange& span) {
+    return map.scan(prefix, layout::end_of(prefix), [&](BytesView, BytesView) {
+      span.set_to("\xff");  // no row begins with this byte
+      return false;
+    });
+  };
+  proto::RowSpans spans;
+  TRY_STATUS(probe(layout::blocks(store), *spans.mutable_packed()));
+  TRY_STATUS(probe(layout::rows(store), *spans.mutable_single()));
+  return spans;
+}
+
+void widen_span(proto::KeyRange& span, const SortedWeights& rows) {
+  if (rows.empty()) return;
+  const auto [least, greatest] = std::ranges::minmax(rows);
+  include_in_span(span, least.first, greatest.first);
+}
+
+Result<SortedWeights> add_to_blocks(StoreId store, const SortedWeights& rows, proto::RowSpans& spans,
+                                    Overlay& overlay) {
   SortedWeights others;
   size_t rewritable_bytes = step_rewritten_bytes_max;
   // Rows that come in no order are too thin everywhere, and each try reads blocks. So tries that fail become rarer.
   size_t failures = 0, stretches_to_skip = 0;
   for (auto next = rows.begin(); next != rows.end();) {
     PackedRows stretch;
-    for (size_t bytes = 0; next != rows.end() && bytes < stretch_bytes; ++next) {
+    for (size_t bytes = 0; next != rows.end(); ++next) {
+      const bool is_rest_short = std::cmp_less(rows.end() - next, stretch_rows_min);
+      if (bytes >= stretch_bytes && !is_rest_short) break;
       const auto& [row, weight] = *next;
       ASSERT(weight > 0);
       if (row.size() > packed_row_bytes_max) {
@@ -168,39 +212,56 @@ Result<SortedWeights> add_to_blocks(StoreId store, const SortedWeights& rows, Ov
     bool is_added = false;
     if (stretches_to_skip > 0) {
       --stretches_to_skip;
-    } else {
+    } else if (is_worth_packing(stretch, spans)) {
       TRY(is_added, add_stretch(store, stretch, rewritable_bytes, overlay));
       failures = is_added ? 0 : failures + 1;
       stretches_to_skip = failures * failures / 2;
     }
-    if (is_added) continue;
+    if (is_added) {
+      include_in_span(*spans.mutable_packed(), stretch.front().row, stretch.back().row);
+      continue;
+    }
     for (const PackedRow& packed : stretch) others.emplace_back(packed.row, static_cast<int64_t>(packed.weight));
   }
   return others;
 }
 
-Status scan_unpacked(const OrderedMap& map, BytesView from, BytesView to, const OrderedMap::Visit& visit) {
+Status scan_unpacked(const OrderedMap& map, BytesView from, BytesView to, const OrderedMap::Visit& visit,
+                     const proto::RowSpans* spans) {
   const std::optional<StoreId> store = layout::store_of_data(from);
   if (!store) return map.scan(from, to, visit);
   const Bytes prefix = layout::rows(*store);
+  const auto misses = [&](const proto::KeyRange& span) {
+    return to <= prefix + span.from() || prefix + span.to() <= from;
+  };
+  const bool spans_apply = spans != nullptr && prefix <= from && to <= layout::end_of(prefix);
+  if (spans_apply && misses(spans->packed())) return map.scan(from, to, visit);
+  const InMemoryMap nothing;
+  const OrderedMap& singles = spans_apply && misses(spans->single()) ? nothing : map;
+
   Bytes next = std::max(Bytes(from), layout::end_of(layout::blocks(*store)));
   while (next < to && next < layout::end_of(prefix) && prefix < to) {
     const BytesView first_row = next.starts_with(prefix) ? BytesView(next).substr(prefix.size()) : BytesView();
-    std::optional<StoredBlock> block;
-    TRY_STATUS(scan_blocks(map, *store, first_row, [&](StoredBlock found) {
-      block = std::move(found);
-      return false;
+    std::vector<StoredBlock> blocks;
+    size_t bytes = 0;
+    Bytes stop;
+    TRY_STATUS(scan_blocks(map, *store, first_row, [&](StoredBlock block) {
+      stop = std::min(prefix + block.last_row + '\0', Bytes(to));
+      bytes += block.last_row.size() + block.value.size();
+      blocks.push_back(std::move(block));
+      return stop < to && bytes < scanned_at_once_bytes;
     }));
-    if (!block) break;
+    if (blocks.empty()) break;
+    const bool are_last_blocks = bytes < scanned_at_once_bytes;
+    if (are_last_blocks) stop = to;
     PackedRows rows;
-    TRY_STATUS(block->unpack_to(rows));
+    for (const StoredBlock& block : blocks) TRY_STATUS(block.unpack_to(rows));
     const std::span wanted(std::ranges::lower_bound(rows, first_row, {}, &PackedRow::row), rows.end());
-    Bytes stop = std::min(prefix + block->last_row + '\0', Bytes(to));
-    TRY(const bool goes_on, scan_beside_block(map, *store, next, stop, wanted, visit));
+    TRY(const bool goes_on, scan_beside_block(singles, *store, next, stop, wanted, visit));
     if (!goes_on) return {};
     next = std::move(stop);
   }
-  return next < to ? map.scan(next, to, visit) : Status();
+  return next < to ? singles.scan(next, to, visit) : Status();
 }
 
 }  // namespace asterism::streams

@@ -8,6 +8,15 @@ namespace asterism::streams::row_blocks_test {
 
 using Pairs = std::vector<std::pair<Bytes, Bytes>>;
 
+struct SeekCounter : StagedMap {
+  using StagedMap::StagedMap;
+  Status scan(BytesView from, BytesView to, const Visit& visit) const override {
+    ++seeks;
+    return StagedMap::scan(from, to, visit);
+  }
+  mutable size_t seeks = 0;
+};
+
 /// The view `copy` has each record of a topic.
 struct CopyingFlow : TestFlow {
   CopyingFlow() {
@@ -21,13 +30,27 @@ struct CopyingFlow : TestFlow {
   }
   StoreId store() const { return entry("copy").definition.store(); }
 
+  Bytes key_of(size_t number) const {
+    Bytes key = layout::rows(store());
+    append_key(static_cast<int64_t>(number), key);
+    return key;
+  }
+  void forget_spans() {
+    proto::Progress without = progress("copy");
+    without.clear_row_spans();
+    EXPECT_TRUE(map.write(layout::progress(store()), without.SerializeAsString()));
+  }
+
   Pairs unpacked(const Bytes& from, const Bytes& to, size_t count = SIZE_MAX) const {
     Pairs pairs;
-    EXPECT_TRUE(scan_unpacked(map, from, to, [&](BytesView key, BytesView value) {
+    const auto take = [&](BytesView key, BytesView value) {
       EXPECT_LT(pairs.size(), count);
       pairs.emplace_back(key, value);
       return pairs.size() < count;
-    }));
+    };
+    const proto::Progress now = progress("copy");
+    counter.seeks = 0;
+    EXPECT_TRUE(scan_unpacked(counter, from, to, take, now.has_row_spans() ? &now.row_spans() : nullptr));
     return pairs;
   }
   Pairs stored(const Bytes& prefix) const {
@@ -43,6 +66,8 @@ struct CopyingFlow : TestFlow {
     for (const Bytes& part : latest.parts) bytes += part.size();
     return bytes;
   }
+
+  SeekCounter counter{map};  // of the latest unpacked()
 };
 
 /// One flow writes blocks in most steps, as after an upgrade, and the other never does.
@@ -50,11 +75,6 @@ void compare_with_single_rows(uint32_t seed) {
   std::mt19937 random(seed);
   CopyingFlow packed, single;
   single.writes_blocks = false;
-  const auto key_of = [&](size_t number) {
-    Bytes key = layout::rows(packed.store());
-    append_key(static_cast<int64_t>(number), key);
-    return key;
-  };
   for (int round = 0; round < 25; ++round) {
     const size_t first = random() % 3000;
     const size_t spread = size_t{1} << random() % 12;
@@ -65,11 +85,12 @@ void compare_with_single_rows(uint32_t seed) {
       single.add(number, pad_bytes);
     }
     packed.writes_blocks = round > 2 && random() % 8 != 0;
+    if (seed % 3 == 0 && round == 12) packed.forget_spans();
     packed.settle();
     single.settle();
     for (int scan = 0; scan < 10; ++scan) {
-      const Bytes from = key_of(random() % 4000);
-      const Bytes to = scan % 2 == 0 ? layout::end_of(from) : key_of(random() % 4000);
+      const Bytes from = packed.key_of(random() % 4000);
+      const Bytes to = scan % 2 == 0 ? layout::end_of(from) : packed.key_of(random() % 4000);
       const size_t count = 1 + random() % 200;
       ASSERT_EQ(packed.unpacked(from, to, count), single.unpacked(from, to, count)) << round;
     }
@@ -90,6 +111,47 @@ TEST(RowBlocks, ReadAsSingleRowsDo) {
     SCOPED_TRACE(seed);
     compare_with_single_rows(seed);
   }
+}
+
+TEST(RowBlocks, ALookupInAnOrderedViewTakesOneSeek) {
+  CopyingFlow flow;
+  size_t count = 0;
+  for (const size_t step_rows : {3, 1, 100, 1, 2, 70, 5}) {
+    for (size_t row = 0; row < step_rows; ++row) flow.add(count++, 900);
+    flow.settle();
+  }
+  EXPECT_EQ(flow.stored(layout::rows(flow.store())).size(), 4U);
+  for (size_t number = 0; number <= count; ++number) {
+    const Bytes key = flow.key_of(number);
+    ASSERT_EQ(flow.unpacked(key, layout::end_of(key)).size(), number < count ? 1U : 0U) << number;
+    ASSERT_EQ(flow.counter.seeks, 1U) << number;
+  }
+}
+
+TEST(RowBlocks, OfOneRowAreSmallAndShareTheirSeeks) {
+  CopyingFlow flow;
+  for (size_t number = 0; number < 100; ++number) {
+    flow.add(number);
+    if (number >= 20) flow.settle();
+  }
+  EXPECT_EQ(flow.stored(layout::blocks(flow.store())).back().second.size(), 2U);
+  flow.forget_spans();
+  EXPECT_EQ(flow.unpacked(flow.key_of(0), flow.key_of(100)).size(), 100U);
+  EXPECT_EQ(flow.counter.seeks, 2U);
+}
+
+TEST(RowBlocks, MayRepeatTheirLastRowAndLackSpans) {
+  CopyingFlow flow;
+  Bytes row;
+  append_row({int64_t{7}, std::string("x")}, row);
+  Bytes value;
+  ByteWriter(value).sized(row);
+  ByteWriter(value).varint(1);
+  ASSERT_TRUE(flow.map.write(layout::blocks(flow.store()) + row, value));
+  EXPECT_EQ(flow.rows("copy"), "7,x");
+  flow.add(8);
+  flow.settle();
+  EXPECT_EQ(flow.unpacked(flow.key_of(7), flow.key_of(9)).size(), 2U);
 }
 
 TEST(RowBlocks, TakeThePartitionsOfAnOrderedTopic) {
@@ -122,7 +184,8 @@ TEST(RowBlocks, AddLittleToALargeStep) {
     for (const Bytes& row : rows) weights.emplace_back(row, 1);
     const OrderedMap& base = map;
     Overlay overlay(base);
-    const size_t others = add_to_blocks(1, weights, overlay)->size();
+    proto::RowSpans spans = *initial_row_spans(map, 1);
+    const size_t others = add_to_blocks(1, weights, spans, overlay)->size();
     EXPECT_LT(overlay.bytes() + others * row_bytes, count * row_bytes + (12 << 20));
     ASSERT_TRUE(map.apply(overlay.take_changes()));
   }

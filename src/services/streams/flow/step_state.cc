@@ -151,10 +151,19 @@ SqlStatus StepState::store_weights(const Bytes& prefix, const SortedWeights& wei
   return {};
 }
 
-SqlStatus StepState::store_appended(StoreId store, const SortedWeights& rows) {
+SqlStatus StepState::store_single(Stored& view, const SortedWeights& rows) {
+  if (view.progress.has_row_spans()) widen_span(*view.progress.mutable_row_spans()->mutable_single(), rows);
+  return store_weights(layout::rows(view.store()), rows);
+}
+
+SqlStatus StepState::store_appended(Stored& view, const SortedWeights& rows) {
+  if (rows.empty()) return {};
   if (std::ranges::any_of(rows, [](const auto& change) { return change.second < 0; })) return retracts_missing_row();
-  TRY(const SortedWeights others, add_to_blocks(store, rows, overlay));
-  return store_weights(layout::rows(store), others);
+  if (!view.progress.has_row_spans()) {
+    TRY(*view.progress.mutable_row_spans(), initial_row_spans(overlay, view.store()));
+  }
+  TRY(const SortedWeights others, add_to_blocks(view.store(), rows, *view.progress.mutable_row_spans(), overlay));
+  return store_single(view, others);
 }
 
 void StepState::publish(StoreId store, const SortedWeights& rows) {
@@ -181,9 +190,9 @@ SqlStatus StepState::finish_view(Stored& view, const Finishing& finishing) {
   view.progress.set_rows(rows);
   view.progress.set_errors(errors);
   if (finishing.writes_blocks && view.entry->relation->only_appends)
-    TRY_STATUS(store_appended(view.store(), changes));
+    TRY_STATUS(store_appended(view, changes));
   else
-    TRY_STATUS(store_weights(layout::rows(view.store()), changes));
+    TRY_STATUS(store_single(view, changes));
   TRY_STATUS(store_weights(layout::errors(view.store()), error_changes));
   if (view.entry->definition.has_sink()) {
     if (!stored_.contains(view.store())) TRY_STATUS(overlay.put(layout::sink(view.store()), Bytes()));

@@ -78,7 +78,8 @@ class StepState {
   Changes scanned_part(const Relation& relation, const Changes& changes, BytesView scanned_to) const;
   SqlStatus add_weights(Weights& weights, const Changes& changes);
   SqlStatus store_weights(const Bytes& prefix, const SortedWeights& weights);
-  SqlStatus store_appended(StoreId store, const SortedWeights& rows);
+  SqlStatus store_single(Stored& view, const SortedWeights& rows);
+  SqlStatus store_appended(Stored& view, const SortedWeights& rows);
   SqlStatus finish_view(Stored& view, const Finishing& finishing);
   Status store_progress(StoreId store, const proto::Progress& progress);
   void publish(StoreId store, const SortedWeights& rows);

@@ -20,7 +20,8 @@ static bool may_have_blocks(const Schema& schema, const proto::KeyRange& range) 
   return entry == schema.by_store.end() || entry->second->relation->only_appends;
 }
 
-static Result<proto::Reply::Page> scan_page(const FlowSnapshot& snapshot, const proto::KeyRange& range, bool unpacks) {
+static Result<proto::Reply::Page> scan_page(const FlowSnapshot& snapshot, const proto::KeyRange& range, bool unpacks,
+                                            const proto::RowSpans* spans) {
   proto::Reply::Page page;
   PairListWriter pairs;
   const auto add = [&](BytesView key, BytesView value) {
@@ -32,7 +33,7 @@ static Result<proto::Reply::Page> scan_page(const FlowSnapshot& snapshot, const 
     return !is_full;
   };
   if (unpacks)
-    TRY_STATUS(scan_unpacked(snapshot.map, range.from(), range.to(), add));
+    TRY_STATUS(scan_unpacked(snapshot.map, range.from(), range.to(), add, spans));
   else
     TRY_STATUS(snapshot.map.scan(range.from(), range.to(), add));
   TRY_STATUS(snapshot.frozen.status());
@@ -41,10 +42,10 @@ static Result<proto::Reply::Page> scan_page(const FlowSnapshot& snapshot, const 
 }
 
 Task<Result<proto::Reply::Page>> read_page(const Flows& flows, std::shared_ptr<const FlowSnapshot> snapshot,
-                                           const proto::KeyRange& range) {
+                                           const proto::KeyRange& range, const proto::RowSpans* spans) {
   const bool unpacks = may_have_blocks(*flows.catalog.schema(), range);
   Result<proto::Reply::Page> page;
-  co_await in_slices([&] { page = scan_page(*snapshot, range, unpacks); });
+  co_await in_slices([&] { page = scan_page(*snapshot, range, unpacks, spans); });
   co_return page;
 }
 

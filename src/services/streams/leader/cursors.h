@@ -9,7 +9,7 @@ namespace asterism::streams {
 /// About page_bytes of the range's first pairs, by scan_unpacked(). It gives way among deleted rows. Errors: corrupt,
 /// io.
 Task<Result<proto::Reply::Page>> read_page(const Flows& flows, std::shared_ptr<const FlowSnapshot> snapshot,
-                                           const proto::KeyRange& range);
+                                           const proto::KeyRange& range, const proto::RowSpans* spans = nullptr);
 
 /// Used by one core.
 class Cursors {

@@ -31,6 +31,17 @@ Instant start_limit_of(const proto::Request& request, Instant now) {
   return now + static_cast<int64_t>(request.start_within_us()) * 1us;
 }
 
+/// The spans of the range's store, from the reply's reports. Null if it has none.
+const proto::RowSpans* row_spans_of(const proto::KeyRange& range, const proto::Request::Open& wanted,
+                                    const proto::Reply& reply) {
+  const std::optional<StoreId> store = layout::store_of_data(range.from());
+  for (int i = 0; i < wanted.stores_size(); ++i) {
+    const proto::Progress& progress = reply.stores(i).progress();
+    if (wanted.stores(i) == store && progress.has_row_spans()) return &progress.row_spans();
+  }
+  return nullptr;
+}
+
 std::unexpected<Error> led_elsewhere() { return fail(ErrorCode::not_leader, "the flow is led elsewhere"); }
 
 }  // namespace
@@ -151,6 +162,7 @@ Task<Result<proto::Reply>> FlowLeaders::open(const proto::Request& request, Inst
     if (!is_table && !reply.stores(i).progress().is_filled()) co_return reply;
   }
   const std::shared_ptr<FlowSnapshot> snapshot = flows_.snapshot(flow);
+  ASSERT(snapshot->version == reply.version());
   // A feed must see the steps that are committed while the pages are read.
   Result<uint64_t> cursor = wanted.follows() ? cursors_.open(flow, snapshot, wanted.stores(0)) : 0;
   if (!cursor) co_return refusal_for(cursor.error());
@@ -160,7 +172,7 @@ Task<Result<proto::Reply>> FlowLeaders::open(const proto::Request& request, Inst
     proto::Reply::Page& page = *reply.add_pages();
     page.set_next(range.from());
     if (bytes < 4 * page_bytes) {
-      CO_TRY(page, co_await read_page(flows_, snapshot, range));
+      CO_TRY(page, co_await read_page(flows_, snapshot, range, row_spans_of(range, wanted, reply)));
     }
     bytes += page.pairs().size();
     has_more |= !page.next().empty();
