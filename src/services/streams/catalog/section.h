@@ -12,6 +12,8 @@ inline constexpr FeatureLevel streams_feature_level = 14;
 inline constexpr FeatureLevel exact_views_feature_level = 18;
 /// Blocks of rows in a flow's map.
 inline constexpr FeatureLevel row_blocks_feature_level = 18;
+/// Tags behind the rows in a join's state.
+inline constexpr FeatureLevel join_tags_feature_level = 18;
 
 /// Used by one core. The member must outlive it.
 class CatalogSection final : public MetadataSection {

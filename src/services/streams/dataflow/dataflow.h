@@ -47,6 +47,9 @@ struct StepLimits {
   uint64_t spare_bytes = 0;
   /// A get costs the state as much as the start of a scan, so operators read neighbouring keys by one scan.
   bool reads_ahead = false;
+  /// From so many changes on, a side of a join that only appends may store them unread, with a tag (README.md). Not
+  /// together with `waves`.
+  size_t tagged_changes_min = SIZE_MAX;
 };
 
 /// Takes one step. `inputs` go by Plan::inputs, and no row's weight may ever sum to less than 0. `state` is the plan's

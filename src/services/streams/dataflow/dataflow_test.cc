@@ -28,10 +28,10 @@ Changes random_wave(RandomPlans& random, bool appends, Rows& rows) {
 
 /// Returns false if the oracle gave up.
 bool step_and_compare(View& view, const std::vector<Changes>& changes, const std::vector<Rows>& inputs,
-                      bool reads_ahead = false) {
+                      const StepLimits& limits = {}) {
   const Oracle oracle(view.plan, inputs);
   if (oracle.gave_up) return false;
-  const SqlStatus status = view.step(changes, {.reads_ahead = reads_ahead});
+  const SqlStatus status = view.step(changes, limits);
   EXPECT_TRUE(status) << status.error().message;
   EXPECT_EQ(view.rows, oracle.rows);
   EXPECT_EQ(view.errors, oracle.errors);
@@ -59,7 +59,8 @@ void check_seed(uint64_t seed) {
       changes[input] = random_wave(random, view.plan.inputs[input].only_appends, inputs[input]);
       view.has_ended[input] = !empties && random.one_in(6);
     }
-    if (!step_and_compare(view, changes, inputs, seed % 3 != 0)) return;
+    const StepLimits limits{.reads_ahead = seed % 3 != 0, .tagged_changes_min = seed % 5 < 3 ? 2 : SIZE_MAX};
+    if (!step_and_compare(view, changes, inputs, limits)) return;
   }
   if (!empties) return;
 

@@ -39,6 +39,12 @@ class JoinStep {
     TRY(const std::vector<KeyGroup> rights, group_by_key(right_.changes, join_.right_keys));
     TRY_STATUS(keep_if_small(JoinEntry::right_row, lefts.size()));
     TRY_STATUS(keep_if_small(JoinEntry::left_row, rights.size()));
+    if (stores_left()) {
+      TRY(left_tag_, choose_tag(JoinEntry::left_row, lefts));
+    }
+    if (stores_right()) {
+      TRY(right_tag_, choose_tag(JoinEntry::right_row, rights));
+    }
     boost::unordered_flat_map<BytesView, const KeyGroup*> pending_rights;
     for (const KeyGroup& right : rights) {
       TRY_STATUS(charge_work(row_work));
@@ -95,6 +101,64 @@ class JoinStep {
     return prefix;
   }
 
+  Bytes entry_of(JoinEntry side, const Key& key, const EncodedChange& change) const {
+    const Bytes& tag = tag_of(side);
+    Bytes entry = prefix_of(side, key);
+    entry.reserve(entry.size() + change.bytes.size() + tag.size());
+    entry.append(change.bytes).append(tag);
+    return entry;
+  }
+
+  const OperatorSource& source_of(JoinEntry side) const { return side == JoinEntry::left_row ? left_ : right_; }
+  const Bytes& tag_of(JoinEntry side) const { return side == JoinEntry::left_row ? left_tag_ : right_tag_; }
+
+  /// A tag that no stored row has, or nothing if the side's rows must be read and counted.
+  SqlResult<Bytes> choose_tag(JoinEntry side, const std::vector<KeyGroup>& groups) {
+    const OperatorSource& source = source_of(side);
+    // A retraction must find all copies of its row in one entry.
+    if (!source.only_appends) return Bytes();
+    const bool needs_reads = !source.is_distinct && !step_.is_first;
+    if (!needs_reads || source.changes.size() < step_.budget.limits().tagged_changes_min) return Bytes();
+    // Rows that repeat would get a further entry in each step.
+    TRY(const bool repeats, is_sample_stored(side, groups));
+    if (repeats) return Bytes();
+
+    TRY(const int64_t latest, step_.state.get_count(step_.state.prefix()));
+    TRY(const int64_t number, add_weights(latest, 1));
+    TRY_STATUS(step_.state.put_count(step_.state.prefix(), number));
+    Bytes tag;
+    ByteWriter(tag).varint(number);
+    return tag;
+  }
+
+  /// Whether the side has any row of a sample of its changes, with or without a tag.
+  SqlResult<bool> is_sample_stored(JoinEntry side, const std::vector<KeyGroup>& groups) {
+    constexpr size_t changes_for_a_sample = 32;
+    const bool is_left = side == JoinEntry::left_row;
+    KeyedRowCodec& codec = is_left ? left_codec_ : right_codec_;
+    size_t place = 0;  // of the next sample, counted from the group's first change
+    for (const KeyGroup& group : groups) {
+      if (has_null_key(group, is_left ? join_.left_keys : join_.right_keys)) continue;
+      for (; place < group.changes.size(); place += changes_for_a_sample) {
+        Bytes prefix = prefix_of(side, Key{.bytes = group.key});
+        codec.append(group.changes[place]->row, prefix);
+        TRY(const bool is_stored, has_entries(prefix));
+        if (is_stored) return true;
+      }
+      place -= group.changes.size();
+    }
+    return false;
+  }
+
+  SqlResult<bool> has_entries(BytesView prefix) const {
+    bool has_any = false;
+    TRY_STATUS(step_.state.scan(prefix, [&](BytesView, BytesView) {
+      has_any = true;
+      return false;
+    }));
+    return has_any;
+  }
+
   /// One scan of a small side costs less than a seek for each key. For a large side it is in vain, but short.
   SqlStatus keep_if_small(JoinEntry side, size_t keys) {
     constexpr size_t keys_min = 64;
@@ -132,12 +196,7 @@ class JoinStep {
   /// Now or in a later step.
   SqlResult<bool> may_have_left_rows(const Key& key) const {
     if (!left_.has_ended || !key.left.empty()) return true;
-    bool has_rows = false;
-    TRY_STATUS(step_.state.scan(prefix_of(JoinEntry::left_row, key), [&](BytesView, BytesView) {
-      has_rows = true;
-      return false;
-    }));
-    return has_rows;
+    return has_entries(prefix_of(JoinEntry::left_row, key));
   }
 
   SqlStatus count_rights(Key& key) {
@@ -176,7 +235,7 @@ class JoinStep {
   SqlStatus join_left_changes(const Key& key) {
     if (key.left.empty()) return {};
     TRY(const std::vector<int64_t> stored_matches, meet_stored_rights(key));
-    if (stores_left()) TRY_STATUS(read_ahead(left_, prefix_of(JoinEntry::left_row, key), key.left));
+    if (stores_left()) TRY_STATUS(read_ahead(JoinEntry::left_row, key, key.left));
     for (size_t place = 0; place < key.left.size(); ++place) {
       const EncodedChange& change = key.left[place];
       TRY(const int64_t added, meet_right_changes(*change.row, change.weight, key));
@@ -261,22 +320,24 @@ class JoinStep {
   }
 
   SqlStatus store_left_change(const Key& key, const EncodedChange& change, int64_t matches) {
-    Bytes entry = prefix_of(JoinEntry::left_row, key) + change.bytes;
-    TRY(const int64_t copies, copies_after(left_, entry, change));
+    Bytes entry = entry_of(JoinEntry::left_row, key, change);
+    TRY(const int64_t copies, copies_after(JoinEntry::left_row, entry, change));
     return put_left(std::move(entry), {.copies = copies, .matches = matches});
   }
 
-  SqlStatus read_ahead(const OperatorSource& side, const Bytes& prefix, const std::vector<EncodedChange>& changes) {
-    if (!side.only_appends || side.is_distinct || !step_.state.reads_ahead(changes.size())) return {};
+  SqlStatus read_ahead(JoinEntry side, const Key& key, const std::vector<EncodedChange>& changes) {
+    const bool needs_reads = !source_of(side).is_distinct && tag_of(side).empty();
+    if (!needs_reads || !source_of(side).only_appends || !step_.state.reads_ahead(changes.size())) return {};
     std::vector<Bytes> entries;
-    for (const EncodedChange& change : changes) entries.push_back(prefix + change.bytes);
+    for (const EncodedChange& change : changes) entries.push_back(entry_of(side, key, change));
     return step_.state.read_ahead(std::move(entries));
   }
 
   /// The entries of both sides begin with the row's copies.
-  SqlResult<int64_t> copies_after(const OperatorSource& side, BytesView entry, const EncodedChange& change) const {
+  SqlResult<int64_t> copies_after(JoinEntry side, BytesView entry, const EncodedChange& change) const {
+    if (!tag_of(side).empty()) return change_count(0, change.weight);
     // A distinct row was absent if it is added, and present if it is retracted.
-    if (side.is_distinct) return change_count(change.weight < 0 ? 1 : 0, change.weight);
+    if (source_of(side).is_distinct) return change_count(change.weight < 0 ? 1 : 0, change.weight);
     TRY(const std::optional<Bytes> value, step_.state.get(entry));
     if (!value) return change_count(0, change.weight);
     ByteReader in(*value);
@@ -287,10 +348,10 @@ class JoinStep {
 
   SqlStatus store_right_changes(const Key& key) {
     if (!stores_right()) return {};
-    TRY_STATUS(read_ahead(right_, prefix_of(JoinEntry::right_row, key), key.right));
+    TRY_STATUS(read_ahead(JoinEntry::right_row, key, key.right));
     for (const EncodedChange& change : key.right) {
-      Bytes entry = prefix_of(JoinEntry::right_row, key) + change.bytes;
-      TRY(const int64_t copies, copies_after(right_, entry, change));
+      Bytes entry = entry_of(JoinEntry::right_row, key, change);
+      TRY(const int64_t copies, copies_after(JoinEntry::right_row, entry, change));
       TRY_STATUS(step_.state.put_count(std::move(entry), copies));
     }
     return {};
@@ -306,6 +367,8 @@ class JoinStep {
   bool counts_by_key_, counts_by_row_;
   /// False for a mark join without conditions, which needs only the count of each key's right rows.
   bool needs_pairs_;
+  /// What follows the rows that this step stores. If it is not empty, their entries are new.
+  Bytes left_tag_, right_tag_;
   Row pair_;  // keeps its memory from one pair that does not match to the next
 };
 

@@ -79,7 +79,10 @@ void KeyedRowCodec::append(const Row& row, Bytes& out) {
 
 SqlResult<Row> KeyedRowCodec::decode(BytesView bytes, const Row& sample,
                                      std::span<const uint32_t> sample_key_columns) const {
-  TRY(Row stored, decode_stored_row(bytes, stored_types_));
+  ByteReader in(bytes);
+  TRY(Row stored, read_row(in));
+  if (!in.at_end()) read_count(in);  // the tag
+  if (in.failed() || !in.at_end() || !is_of_types(stored, stored_types_)) return corrupt_state();
   // No column was left out.
   if (stored.size() == width_) return stored;
   Row row(width_);

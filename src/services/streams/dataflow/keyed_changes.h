@@ -31,7 +31,8 @@ class KeyedRowCodec {
 
   /// Rows of one key sort as by append_row().
   void append(const Row& row, Bytes& out);
-  /// `sample` is a row with the same key, which it has in `sample_key_columns`. Errors: data_corrupted.
+  /// `sample` is a row with the same key, which it has in `sample_key_columns`. A join's tag may follow the row.
+  /// Errors: data_corrupted.
   SqlResult<Row> decode(BytesView bytes, const Row& sample, std::span<const uint32_t> sample_key_columns) const;
 
  private:

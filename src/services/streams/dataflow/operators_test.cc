@@ -81,6 +81,45 @@ TEST(JoinCost, ALargeSideIsScannedOnlyInPart) {
   EXPECT_EQ(view.rows.size(), 100U);
 }
 
+constexpr StepLimits with_tags{.tagged_changes_min = 100};
+
+/// Its left side only appends, and has numbered_rows(1).
+View tagged_join(const Plan& plan) {
+  View view(plan);
+  view.plan.inputs[0].only_appends = true;
+  EXPECT_TRUE(view.step({}));
+  EXPECT_TRUE(view.step({numbered_rows(1)}, with_tags));
+  return view;
+}
+
+TEST(JoinCost, OnlyASampleOfNewAppendedRowsIsRead) {
+  const View view = tagged_join(join_plan(JoinKind::inner));
+  EXPECT_LT(view.state.reads, many / 25U);
+}
+
+TEST(JoinCost, AppendedRowsThatRepeatStopGrowingTheState) {
+  View view = tagged_join(join_plan(JoinKind::inner));
+  for (int round = 0; round < 4; ++round) ASSERT_TRUE(view.step({numbered_rows(1)}, with_tags));
+  EXPECT_EQ(view.state.entries.size(), 2 * many + 1U);
+  view.change(integers({0, -1}), 1, 1);
+  EXPECT_EQ(view.rows.at("0|7|0|-1"), 5);
+}
+
+TEST(JoinTags, CopiesThatTheSampleMissesCount) {
+  View view = tagged_join(join_plan(JoinKind::left, {binary("<", column_at(3), column_at(1))}));
+  Changes others;
+  for (int64_t number = 0; number < 100; ++number) others.push_back({.row = integers({0, many + number})});
+  others[1].row = integers({0, 7});
+  ASSERT_TRUE(view.step({others}, with_tags));
+  view.change(integers({0, 7}));
+  const Bag unmatched = view.rows;
+  view.change(integers({0, -1}), 1, 1);
+  EXPECT_EQ(view.rows.at("0|7|0|-1"), 3);
+  EXPECT_EQ(view.rows.size(), unmatched.size());
+  view.change(integers({0, -1}), -1, 1);
+  EXPECT_EQ(view.rows, unmatched);
+}
+
 TEST(JoinCost, AMarkThatStaysReadsNoRows) {
   View view(join_plan(JoinKind::mark));
   ASSERT_TRUE(view.step({numbered_rows(1), numbered_rows(1)}));

@@ -12,6 +12,8 @@ inline constexpr size_t write_bytes_max = 48 << 20, row_bytes_max = 2 << 20;
 inline constexpr size_t wave_rows_max = 2048;
 /// For each view.
 inline constexpr StepLimits wave_limits{.bytes_max = 384 << 20, .work_max = 20'000'000, .reads_ahead = true};
+/// For StepLimits::tagged_changes_min. The sample of a smaller wave says too little.
+inline constexpr size_t tagged_wave_rows_min = 128;
 /// A larger step is committed in parts of this size, since replicas apply each on their core.
 inline constexpr size_t step_part_bytes = 2 << 20;
 /// A larger write is encoded and decoded on another thread.

@@ -25,8 +25,10 @@ SqlResult<StepResult> try_step(const StepOrder& order, const std::optional<SqlEr
 SqlResult<StepResult> compute_step(StepOrder order, const OrderedMap& snapshot) {
   constexpr size_t wave_shrinks_by = 16;
   std::optional<SqlError> refusal;  // of the one write
+  StepLimits limits = wave_limits;
+  if (order.writes_tags) limits.tagged_changes_min = tagged_wave_rows_min;
   while (true) {
-    StepState state(*order.schema, order.flow, snapshot, order.progress, order.defects);
+    StepState state(*order.schema, order.flow, snapshot, order.progress, limits, order.defects);
     SqlResult<StepResult> result = try_step(order, refusal, state);
     if (result) return result;
     SqlError& error = result.error();

@@ -57,6 +57,8 @@ struct StepOrder {
   bool lacks_disk = false;
   /// Every node can read blocks of rows.
   bool writes_blocks = false;
+  /// Every node can read the tagged rows of joins.
+  bool writes_tags = false;
   /// Rows in one wave: fewer after a wave has passed a limit.
   size_t wave_rows = wave_rows_max;
   size_t part_bytes = step_part_bytes;

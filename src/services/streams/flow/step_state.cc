@@ -29,8 +29,8 @@ static SqlStatus retracts_missing_row() {
 }
 
 StepState::StepState(const Schema& of, uint32_t flow, const OrderedMap& snapshot, const AllProgress& stored,
-                     const Defects& defects)
-    : schema(of), overlay(snapshot), stored_(stored), defects_(defects) {
+                     const StepLimits& limits, const Defects& defects)
+    : schema(of), overlay(snapshot), stored_(stored), limits_(limits), defects_(defects) {
   for (const Entry* entry : views_of(schema, flow)) {
     Stored& view = views[entry->relation->id] = {.entry = entry};
     const auto found = stored.find(view.store());
@@ -83,7 +83,7 @@ SqlStatus StepState::pass_through(Stored& view, Wave& wave) {
   if (!has_work) return {};
 
   PrefixedMap state(overlay, layout::state(view.store()));
-  TRY(StepOutput output, run_step(plan, inputs, !view.is_started, state, wave_limits));
+  TRY(StepOutput output, run_step(plan, inputs, !view.is_started, state, limits_));
   view.is_started = true;
   TRY_STATUS(add_weights(view.rows, output.rows));
   TRY_STATUS(add_weights(view.errors, output.errors));

@@ -49,7 +49,7 @@ class StepState {
 
   /// The arguments must outlive it. `stored` is what the snapshot has.
   StepState(const Schema& schema, uint32_t flow, const OrderedMap& snapshot, const AllProgress& stored,
-            const Defects& defects);
+            const StepLimits& limits, const Defects& defects);
 
   /// It also starts the views that are new. After an error culprit() is set.
   SqlStatus pass(Wave wave);
@@ -85,6 +85,7 @@ class StepState {
   void publish(StoreId store, const SortedWeights& rows);
 
   const AllProgress& stored_;
+  const StepLimits& limits_;  // of one wave in one view
   const Defects& defects_;
   AllProgress tables_;
   Published published_;

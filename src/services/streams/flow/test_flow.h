@@ -151,6 +151,7 @@ class TestFlow : public TestSchema {
             .writers = writers,
             .lacks_disk = lacks_disk,
             .writes_blocks = writes_blocks,
+            .writes_tags = true,
             .wave_rows = latest.wave_rows};
   }
 

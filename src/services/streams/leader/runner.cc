@@ -134,6 +134,7 @@ Task<SqlStatus> FlowRunner::take_step(bool takes_writes) {
                   .version = head.version(),
                   .defects = context.defects,
                   .writes_blocks = context.member.cluster.level() >= row_blocks_feature_level,
+                  .writes_tags = context.member.cluster.level() >= join_tags_feature_level,
                   .wave_rows = wave_rows_};
   CO_TRY(order.progress, read_progress(flows_.replica(flow_)->state()));
   order.lacks_disk = lacks_disk_ = flows_.room.is_lacking();
