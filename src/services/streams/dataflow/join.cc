@@ -37,8 +37,8 @@ class JoinStep {
   SqlStatus run() {
     TRY(const std::vector<KeyGroup> lefts, group_by_key(left_.changes, join_.left_keys));
     TRY(const std::vector<KeyGroup> rights, group_by_key(right_.changes, join_.right_keys));
-    TRY_STATUS(keep_if_small(JoinEntry::right_row, lefts.size()));
-    TRY_STATUS(keep_if_small(JoinEntry::left_row, rights.size()));
+    TRY_STATUS(keep_if_small(JoinEntry::right_row, lefts));
+    TRY_STATUS(keep_if_small(JoinEntry::left_row, rights));
     if (stores_left()) {
       TRY(left_tag_, choose_tag(JoinEntry::left_row, lefts));
     }
@@ -159,11 +159,17 @@ class JoinStep {
     return has_any;
   }
 
-  /// One scan of a small side costs less than a seek for each key. For a large side it is in vain, but short.
-  SqlStatus keep_if_small(JoinEntry side, size_t keys) {
+  /// If the side has few rows between the groups' least and greatest key, one scan costs less than a seek for each key.
+  /// Otherwise the scan is in vain, but short.
+  SqlStatus keep_if_small(JoinEntry side, const std::vector<KeyGroup>& groups) {
     constexpr size_t keys_min = 64;
+    const size_t keys = groups.size();
     if (keys < keys_min) return {};
-    return step_.state.keep_if_few(prefix_of(side, Key{.bytes = {}}), keys / 2);
+    const auto [least, greatest] = std::ranges::minmax_element(groups, {}, &KeyGroup::key);
+    const Bytes first = prefix_of(side, Key{.bytes = least->key});
+    const Bytes last = prefix_of(side, Key{.bytes = greatest->key});
+    const size_t entries_max = step_.state.reads_ahead(keys) ? keys * 3 / 2 : keys / 2;
+    return step_.state.keep_if_few(first, last, entries_max);
   }
 
   static SqlResult<std::vector<EncodedChange>> prepare(ChangeList changes, KeyedRowCodec& codec, bool is_stored) {

@@ -81,6 +81,16 @@ TEST(JoinCost, ALargeSideIsScannedOnlyInPart) {
   EXPECT_EQ(view.rows.size(), 100U);
 }
 
+TEST(JoinCost, TheMatchesOfNeighbouringKeysAreReadByOneScan) {
+  View view(join_plan(JoinKind::inner));
+  const Changes all = numbered_rows(many);
+  ASSERT_TRUE(view.step({{}, all}));
+  const Changes neighbours(all.begin() + 412, all.begin() + 512);  // the last key ends with ff
+  ASSERT_TRUE(view.step({neighbours, {}}, {.reads_ahead = true}));
+  expect_cost(view, 201, 100);  // a seek, the matches, and a get for each stored row
+  EXPECT_EQ(view.rows.size(), 100U);
+}
+
 constexpr StepLimits with_tags{.tagged_changes_min = 100};
 
 /// Its left side only appends, and has numbered_rows(1).

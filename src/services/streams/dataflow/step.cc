@@ -161,8 +161,9 @@ SqlStatus OperatorState::scan(BytesView prefix, const Visit& visit, BytesView fr
     return visit(key.substr(prefix.size()), value);
   };
   SqlResult<bool> goes_on = true;
-  const OrderedMap& map = map_with(prefix);
-  TRY_STATUS(map.scan(Bytes(prefix).append(from), end_of_prefix(prefix), [&](BytesView key, BytesView value) {
+  const Bytes end = end_of_prefix(prefix);
+  const OrderedMap& map = map_with(prefix, end);
+  TRY_STATUS(map.scan(Bytes(prefix).append(from), end, [&](BytesView key, BytesView value) {
     goes_on = visit_entry(key, value);
     return goes_on.value_or(false);
   }));
@@ -170,26 +171,27 @@ SqlStatus OperatorState::scan(BytesView prefix, const Visit& visit, BytesView fr
   return {};
 }
 
-SqlStatus OperatorState::keep_if_few(BytesView prefix, size_t entries_max) {
+SqlStatus OperatorState::keep_if_few(BytesView first, BytesView last, size_t entries_max) {
   constexpr size_t kept_bytes_max = 1 << 20;
   if (options_.is_empty) return {};
   std::vector<OrderedMap::Change> entries;
   size_t bytes = 0;
   const auto are_few = [&] { return entries.size() <= entries_max && bytes <= kept_bytes_max; };
-  TRY_STATUS(map_.scan(prefix, end_of_prefix(prefix), [&](BytesView key, BytesView value) {
+  const Bytes end = end_of_prefix(last);
+  TRY_STATUS(map_.scan(first, end, [&](BytesView key, BytesView value) {
     entries.push_back({.key = Bytes(key), .value = Bytes(value)});
     bytes += key.size() + value.size();
     return are_few();
   }));
   if (!are_few()) return {};
-  kept_.push_back({.prefix = Bytes(prefix), .entries = {}});
+  kept_.push_back({.from = Bytes(first), .to = end, .entries = {}});
   TRY_STATUS(kept_.back().entries.apply(entries));
   return {};
 }
 
-const OrderedMap& OperatorState::map_with(BytesView prefix) const {
+const OrderedMap& OperatorState::map_with(BytesView from, BytesView to) const {
   for (const Kept& kept : kept_)
-    if (prefix.starts_with(kept.prefix)) return kept.entries;
+    if (kept.from <= from && to <= kept.to) return kept.entries;
   return map_;
 }
 

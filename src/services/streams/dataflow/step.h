@@ -57,9 +57,9 @@ class OperatorState {
   SqlResult<std::optional<Bytes>> get(BytesView key) const;
   /// Visits the keys that begin with `prefix`, from `prefix` + `from` on.
   SqlStatus scan(BytesView prefix, const Visit& visit, BytesView from = {}) const;
-  /// Reads the keys that begin with `prefix` into memory if they are at most `entries_max`, and small. Scans among them
-  /// then need no seek in the map.
-  SqlStatus keep_if_few(BytesView prefix, size_t entries_max);
+  /// Reads the keys from the prefix `first` through the prefix `last` into memory if they are at most `entries_max`,
+  /// and small. Scans among them then need no seek in the map.
+  SqlStatus keep_if_few(BytesView first, BytesView last, size_t entries_max);
   /// Whether read_ahead() is worth calling for so many keys.
   bool reads_ahead(size_t keys) const { return budget_.limits().reads_ahead && !options_.is_empty && keys > 1; }
   /// Prepares get() for these distinct keys, instead of the earlier ones. Only for entries that are seldom removed: the
@@ -74,10 +74,10 @@ class OperatorState {
 
  private:
   struct Kept {
-    Bytes prefix;
+    Bytes from, to;
     InMemoryMap entries;
   };
-  const OrderedMap& map_with(BytesView prefix) const;
+  const OrderedMap& map_with(BytesView from, BytesView to) const;
 
   OrderedMap& map_;
   StepBudget& budget_;
