@@ -198,6 +198,9 @@ class AggregateStep {
 
   static bool are_same(const Outcome& left, const Outcome& right) {
     if (left.weight != right.weight || left.error != right.error) return false;
+    // Only equal values can print alike, and they are quicker to compare than to encode.
+    const auto are_equal = [](const Value& one, const Value& other) { return compare(one, other) == 0; };
+    if (!std::ranges::equal(left.row, right.row, are_equal)) return false;
     Bytes left_bytes;
     Bytes right_bytes;
     append_row(left.row, left_bytes);

@@ -74,7 +74,9 @@ KeyedRowCodec::KeyedRowCodec(std::span<const Type> types, std::span<const uint32
 
 void KeyedRowCodec::append(const Row& row, Bytes& out) {
   for (size_t place = 0; place < stored_columns_.size(); ++place) scratch_[place] = row[stored_columns_[place]];
-  append_row(scratch_, out);
+  encoded_.clear();
+  append_row(scratch_, encoded_);
+  out += encoded_;
 }
 
 SqlResult<Row> KeyedRowCodec::decode(BytesView bytes, const Row& sample,

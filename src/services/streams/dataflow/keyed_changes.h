@@ -41,6 +41,7 @@ class KeyedRowCodec {
   std::vector<uint32_t> stored_columns_;
   std::vector<Type> stored_types_;
   Row scratch_;
+  Bytes encoded_;  // keeps its memory, so that the caller's string grows only once
 };
 
 }  // namespace asterism::streams

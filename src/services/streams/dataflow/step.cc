@@ -218,7 +218,7 @@ SqlStatus OperatorState::put_count(Bytes key, int64_t count) {
 }
 
 SqlStatus OperatorState::flush() {
-  if (!writes_.empty()) TRY_STATUS(map_.apply(writes_));
+  for (OrderedMap::Change& change : writes_) TRY_STATUS(map_.write(change.key, std::move(change.value)));
   writes_.clear();
   // A query that spills has a state that does so too.
   if (budget_.limits().waves.folder != nullptr) budget_.release(std::exchange(write_bytes_, 0));

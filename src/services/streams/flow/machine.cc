@@ -52,8 +52,9 @@ Status FlowMachine::check_base(uint64_t version) const {
 }
 
 Status FlowMachine::apply_changes(BytesView list) {
-  TRY(const auto changes, read_pair_list(list));
-  return map().apply(changes);
+  TRY(auto changes, read_pair_list(list));
+  for (OrderedMap::Change& change : changes) TRY_STATUS(map().write(change.key, std::move(change.value)));
+  return {};
 }
 
 Status FlowMachine::drop_staged() {

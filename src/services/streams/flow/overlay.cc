@@ -33,6 +33,7 @@ Status Overlay::merge(Overlay&& upper) {
 std::vector<Bytes> Overlay::parts(size_t part_bytes) const {
   std::vector<Bytes> lists;
   PairListWriter writer;
+  writer.reserve(std::min(bytes_, part_bytes));
   size_t pairs = 0;
   for (const auto& [key, value] : changes()) {
     writer.add(key, value);

@@ -16,6 +16,7 @@ class Overlay final : public StagedMap {
 
   /// Errors: too_large, after which it has taken some of the changes.
   Status apply(std::span<const Change> changes) override;
+  Status write(BytesView key, std::optional<Bytes> value) override { return put(Bytes(key), std::move(value)); }
   Status put(Bytes key, std::optional<Bytes> value);
   /// Takes the changes of an overlay whose base this is.
   Status merge(Overlay&& upper);

@@ -13,6 +13,7 @@ namespace asterism::streams {
 class PairListWriter {
  public:
   void add(BytesView key, std::optional<BytesView> value);
+  void reserve(size_t bytes) { list_.reserve(bytes); }
   /// Of the pairs once they are read.
   size_t unpacked_bytes() const { return unpacked_bytes_; }
   /// The writer is empty afterwards.
