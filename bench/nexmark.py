@@ -103,6 +103,7 @@ class Query:
     kinds: list[str]  # of the events that it reads
     text: str
     check: str  # aggregates over its result that must be true; {bids} is the number of bids
+    key: str = ""  # the columns that identify a row of its result, if Flink updates rows
 
     def for_flink(self) -> str:
         """Only the functions of windows are written differently."""
@@ -126,18 +127,19 @@ QUERIES = {
                 "count(*) = count(DISTINCT id) AND count(DISTINCT state) = 3"),
     "q4": Query("average price for a category", ["auction", "bid"],
                 f"SELECT category, avg(price) AS price FROM ({WINNING_BIDS}) w GROUP BY category",
-                "count(*) = 5 AND min(price) > 10000000"),
+                "count(*) = 5 AND min(price) > 10000000", key="category"),
     "q5": Query("hot items", ["bid"], f"""
         SELECT c.auction, c.bids, c.window_end FROM ({BIDS_PER_WINDOW}) c
         JOIN (SELECT window_start, window_end, max(bids) AS most FROM ({BIDS_PER_WINDOW}) w GROUP BY window_start, window_end) m
         ON c.window_start = m.window_start AND c.window_end = m.window_end AND c.bids >= m.most""",
-                "count(DISTINCT window_end) >= 5 AND max(bids) > 500"),
+                "count(DISTINCT window_end) >= 5 AND max(bids) > 500", key="auction, window_end"),
     # NEXMark averages over a moving window of rows, which neither system can do for rows that change.
     "q6": Query("average selling price by seller", ["auction", "bid"], f"""
         SELECT seller, avg(price) AS price FROM (
             SELECT seller, price, row_number() OVER (PARTITION BY seller ORDER BY expires DESC, id DESC) AS place
             FROM ({WINNING_BIDS}) w) r
-        WHERE place <= 10 GROUP BY seller""", "count(*) = count(DISTINCT seller) AND count(*) > {bids} / 200"),
+        WHERE place <= 10 GROUP BY seller""", "count(*) = count(DISTINCT seller) AND count(*) > {bids} / 200",
+                key="seller"),
     "q7": Query("highest bid", ["bid"], """
         SELECT b.auction, b.price, b.bidder, b.date_time, b.extra FROM bid b
         JOIN (SELECT max(price) AS price, window_end FROM tumble(bid, date_time, interval '10' second)
