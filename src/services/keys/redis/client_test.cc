@@ -226,6 +226,23 @@ TEST(RedisLink, LargeRequestsTakeTurnsWhileMemoryIsUsedUpAndSmallOnesGoOn) {
   EXPECT_EQ(stalled.next(), "closed");
 }
 
+TEST(RedisLink, RepliesBeforeQuitReachASlowClientAndOneThatTakesNoneIsDropped) {
+  Nodes nodes;
+  TestClient &slow = nodes.open(nodes.primary()), &stuck = nodes.open(nodes.primary());
+  ASSERT_EQ(slow("setrange large 3999999 x"), "4000000");
+  const std::vector<std::string> lines{"get large", "get large", "get large", "get large", "quit"};
+  slow.send(lines);
+  for (int reply = 0; reply < 4; ++reply) {
+    nodes.simulation.run_for(40s);
+    ASSERT_EQ(slow.take().text.size(), 4'000'000u) << reply;
+  }
+  EXPECT_EQ(slow.next(), "OK");
+  EXPECT_EQ(slow.next(), "closed");
+  stuck.send(lines);
+  nodes.simulation.run_for(130s);
+  EXPECT_EQ(stuck.next().substr(0, 10), "closed");
+}
+
 TEST(RedisLink, CommandsWaitWhileTheirClientTakesNoRepliesAndItIsDroppedAfterAMinute) {
   Nodes nodes;
   TestClient &slow = nodes.open(nodes.primary()), &other = nodes.open(nodes.primary());

@@ -14,7 +14,7 @@ constexpr size_t request_overhead_bytes = sizeof(Bytes);
 /// Clients write a whole pipeline before they read, so the backlog has room for its replies.
 constexpr size_t backlog_bytes_max = 64 << 20;
 constexpr size_t subscriber_backlog_bytes_max = 32 << 20;
-constexpr Duration backlog_time_max = 60s, turn_poll = 5ms, turn_silence_max = 30s, finish_limit = 3s;
+constexpr Duration backlog_time_max = 60s, turn_poll = 5ms, turn_silence_max = 30s, drain_limit = 3s;
 /// For the requests of a client that takes no more replies. Later ones could undo what it writes after a reconnect.
 constexpr Duration unanswered_run_limit = 3s;
 /// Longer than the pause of a busy client, or of a packet that is sent again.
@@ -148,12 +148,21 @@ void Link::close() {
   news.wake_all();
 }
 
-Task<Status> Link::send_rest() {
+Task<Status> Link::await_drained() {
   while (is_draining_) co_await news.wait();
+  co_return Status();
+}
+
+Task<Status> Link::send_rest() {
   co_await pipeline_.finish();
   co_return Status();
 }
 
-Task<void> Link::finish() { (void)co_await with_timeout(finish_limit, send_rest()); }
+Task<void> Link::finish() {
+  (void)co_await with_timeout(drain_limit, await_drained());
+  size_t unsent = pipeline_.backlog();
+  const auto has_taken_some = [&] { return pipeline_.backlog() < std::exchange(unsent, pipeline_.backlog()); };
+  (void)co_await with_timeout_unless(backlog_time_max, has_taken_some, Instant::never(), send_rest());
+}
 
 }  // namespace asterism::keys

@@ -36,7 +36,7 @@ class Link {
   /// The client will send nothing more.
   bool has_ended() const { return has_ended_ || pipeline_.closed(); }
   void close();
-  /// Sends what is left, for some seconds at most.
+  /// Sends what is left, unless the client takes none of it for a minute.
   Task<void> finish();
   Stream& stream() const { return pipeline_.stream(); }
 
@@ -50,6 +50,7 @@ class Link {
   bool has_enough() const;
   bool may_add_to_backlog();
   Task<void> follow_backlog();
+  Task<Status> await_drained();
   Task<Status> send_rest();
   void account();
 
