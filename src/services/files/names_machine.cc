@@ -233,7 +233,7 @@ Status NamesMachine::change_entry(const Names::Caller& caller, const Step& step)
 
 Status NamesMachine::renew(const Names::Caller& caller, const Step& step) {
   for (const auto& lease : step.renew().leases()) {
-    TRY(const auto held, lease_of(lease.file()));
+    TRY(const auto held, leases_.find(lease.file()));
     if (held && held->writer == lease.writer()) TRY_STATUS(put_lease(lease.file(), lease.writer(), caller.now));
   }
   return {};
@@ -276,8 +276,8 @@ Result<bool> NamesMachine::untidy(WallTime now) const {
   TRY(const auto forsaken, names_.forsaken({now.us - unlinked_kept / 1us}));
   bool found = forsaken.has_value();
   TRY_STATUS(map_.scan("d", "e", [&](BytesView, BytesView) { return !(found = true); }));
-  TRY_STATUS(map_.scan("w", "x", [&](BytesView, BytesView value) {
-    found |= static_cast<int64_t>(load_big_endian<uint64_t>(value.data() + sizeof(uint64_t))) <= now.us;
+  TRY_STATUS(leases_.scan(0, [&](uint64_t, const FileLeases::Lease& lease) {
+    found |= lease.until <= now;
     return !found;
   }));
   return found;
@@ -288,13 +288,13 @@ Status NamesMachine::tidy(WallTime now) {
   const Names::Caller root{.user = "root", .groups = {}, .administrator = true, .now = now};
   TRY(const auto forsaken, names_.forsaken({now.us - unlinked_kept / 1us}));
   if (forsaken) TRY_STATUS(names_.remove(root, Names::path_by_id(*forsaken), false));
-  std::vector<OrderedMap::Change> ended;
-  TRY_STATUS(map_.scan("w", "x", [&](BytesView key, BytesView value) {
-    if (static_cast<int64_t>(load_big_endian<uint64_t>(value.data() + sizeof(uint64_t))) <= now.us)
-      ended.push_back({Bytes(key), std::nullopt});
+  std::vector<uint64_t> ended;
+  TRY_STATUS(leases_.scan(0, [&](uint64_t file, const FileLeases::Lease& lease) {
+    if (lease.until <= now) ended.push_back(file);
     return ended.size() < leases_ended_at_once;
   }));
-  return map_.apply(ended);
+  for (const uint64_t file : ended) TRY_STATUS(leases_.remove(file));
+  return {};
 }
 
 // Questions.

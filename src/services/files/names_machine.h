@@ -4,6 +4,7 @@
 #include "engine/group/stored_machine.h"
 #include "engine/storage/recent_map.h"
 #include "services/files/names.h"
+#include "services/files/names_leases.h"
 #include "services/files/names_steps.pb.h"
 #include "services/files/piece_places.h"
 
@@ -38,6 +39,7 @@ class NamesMachine final : public group::StoredMachine {
   Result<Bytes> take(const group::Entry& entry, BytesView command) override;
   Status load() override {
     recent_.forget();
+    leases_.forget();
     return {};
   }
 
@@ -72,11 +74,6 @@ class NamesMachine final : public group::StoredMachine {
   Status list(const Names::Caller& caller, const files::proto::Question& question, Answer& answer) const;
   Status open(const Names::Caller& caller, const files::proto::Question& question, Answer& answer) const;
 
-  struct Lease {
-    uint64_t writer = 0;
-    WallTime until;
-  };
-  Result<std::optional<Lease>> lease_of(uint64_t file) const;
   /// The entry with its writer, for the answer to a question.
   Status describe(const Names::Entry& entry, WallTime now, files::proto::Entry& out) const;
   Status find_writer(const Names::Caller& caller, const std::string& path, Answer& answer) const;
@@ -85,11 +82,11 @@ class NamesMachine final : public group::StoredMachine {
   Status check_unwritten(uint64_t file, std::string_view path, WallTime now) const;
   Status take_lease(uint64_t file, uint64_t writer, std::string_view path, WallTime now);
   Status put_lease(uint64_t file, uint64_t writer, WallTime now);
-  Status end_lease(uint64_t file);
 
   RecentMap recent_{map_};  // keys of leases are not asked for through it
   Names names_{recent_, root_mode};
   PiecePlaces places_{recent_};
+  FileLeases leases_{map_};
 };
 
 /// For what the lease of a file allows, whatever its mode says.

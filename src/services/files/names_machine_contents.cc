@@ -8,14 +8,6 @@ namespace asterism {
 
 namespace {
 
-// Keys beside those of Names and PiecePlaces:
-//   w <file>  the writer's lease
-Bytes lease_key(uint64_t file) {
-  Bytes key = "w";
-  ByteWriter(key).u64_be(file);
-  return key;
-}
-
 /// Of a directory: what is made in it belongs to its group.
 constexpr uint16_t set_group_id = 02000;
 
@@ -117,7 +109,7 @@ Result<NamesMachine::Answer> NamesMachine::append(const Names::Caller& caller, c
 Result<NamesMachine::Answer> NamesMachine::write(const Names::Caller& caller, const Step& step) {
   std::string path = step.path();
   const auto& written = step.write();
-  TRY(const auto lease, lease_of(written.file()));
+  TRY(const auto lease, leases_.find(written.file()));
   if (!lease || lease->writer != written.writer())
     return fail(ErrorCode::closed, "{} was taken over by another writer, or removed", path);
   const Names::Caller writer = as_administrator(caller);
@@ -145,7 +137,8 @@ Result<NamesMachine::Answer> NamesMachine::write(const Names::Caller& caller, co
     TRY_STATUS(names_.write(writer, path, content));
     for (const auto& piece : written.pieces()) TRY_STATUS(put_place(piece));
   }
-  TRY_STATUS(written.close() ? end_lease(written.file()) : put_lease(written.file(), written.writer(), caller.now));
+  TRY_STATUS(written.close() ? leases_.remove(written.file())
+                             : put_lease(written.file(), written.writer(), caller.now));
   return Answer();
 }
 
@@ -239,27 +232,17 @@ Status NamesMachine::put_place(const files::proto::Piece& piece) {
 
 // Leases.
 
-Result<std::optional<NamesMachine::Lease>> NamesMachine::lease_of(uint64_t file) const {
-  TRY(const auto stored, map_.get(lease_key(file)));
-  if (!stored) return std::nullopt;
-  ByteReader in(*stored);
-  Lease lease;
-  lease.writer = in.u64_be();
-  lease.until.us = static_cast<int64_t>(in.u64_be());
-  return lease;
-}
-
 Status NamesMachine::recover(const Names::Caller& caller, const std::string& path) {
   TRY(const Names::Entry entry, names_.find(caller, path));
   if (entry.kind == Names::Kind::directory) return fail(ErrorCode::invalid_argument, "{} is a directory", path);
   TRY_STATUS(names_.check_access(caller, path, 2));
-  return end_lease(entry.id);
+  return leases_.remove(entry.id);
 }
 
 Status NamesMachine::describe(const Names::Entry& entry, WallTime now, files::proto::Entry& out) const {
   to_proto(entry, out);
   if (entry.kind != Names::Kind::file) return {};
-  TRY(const auto held, lease_of(entry.id));
+  TRY(const auto held, leases_.find(entry.id));
   if (held && held->until > now) out.set_writer(held->writer);
   return {};
 }
@@ -272,27 +255,26 @@ Status NamesMachine::find_writer(const Names::Caller& caller, const std::string&
 
 Status NamesMachine::list_written(const Names::Caller& caller, uint64_t after, Answer& answer) const {
   if (!caller.administrator) return fail(ErrorCode::unauthorized, "only administrators list the open files");
-  std::vector<uint64_t> leased;
-  TRY_STATUS(map_.scan(lease_key(after) + '\0', "x", [&](BytesView key, BytesView) {
-    leased.push_back(load_big_endian<uint64_t>(key.data() + 1));
+  std::vector<std::pair<uint64_t, uint64_t>> leased;
+  TRY_STATUS(leases_.scan(after, [&](uint64_t file, const FileLeases::Lease& lease) {
+    if (lease.until > caller.now) leased.emplace_back(file, lease.writer);
     return true;
   }));
-  for (const uint64_t file : leased) {
-    TRY(const auto held, lease_of(file));
+  for (const auto& [file, writer] : leased) {
     const auto path = names_.path_of(file);
     if (!path && path.error().code != ErrorCode::not_found) return fail(path.error());
-    if (!path || !held || held->until <= caller.now) continue;
+    if (!path) continue;
     auto& listed = *answer.add_entries();
     listed.set_id(file);
     listed.set_name(*path);
-    listed.set_writer(held->writer);
+    listed.set_writer(writer);
     if (static_cast<size_t>(answer.entries_size()) == Names::page_entries_max) break;
   }
   return {};
 }
 
 Status NamesMachine::check_unwritten(uint64_t file, std::string_view path, WallTime now) const {
-  TRY(const auto held, lease_of(file));
+  TRY(const auto held, leases_.find(file));
   if (held && held->until > now) return fail(ErrorCode::already_exists, "{} is being written by another client", path);
   return {};
 }
@@ -303,15 +285,7 @@ Status NamesMachine::take_lease(uint64_t file, uint64_t writer, std::string_view
 }
 
 Status NamesMachine::put_lease(uint64_t file, uint64_t writer, WallTime now) {
-  Bytes value;
-  ByteWriter out(value);
-  out.u64_be(writer);
-  out.u64_be(static_cast<uint64_t>(now.us + FileWriter::lease / 1us));
-  return map_.apply(std::vector<OrderedMap::Change>{{lease_key(file), std::move(value)}});
-}
-
-Status NamesMachine::end_lease(uint64_t file) {
-  return map_.apply(std::vector<OrderedMap::Change>{{lease_key(file), std::nullopt}});
+  return leases_.put(file, {.writer = writer, .until = {now.us + FileWriter::lease / 1us}});
 }
 
 }  // namespace asterism

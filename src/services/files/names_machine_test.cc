@@ -106,6 +106,14 @@ TEST_F(NamesMachineTest, AFileHasOneWriter) {
   EXPECT_EQ(*machine->places().lacking({}, 10), (std::vector<PiecePlaces::Lacking>{{1, 7}, {1, 9}}));
 }
 
+TEST_F(NamesMachineTest, ALeaseInAReplacedMapHolds) {
+  const uint64_t file = create("/f", 1)->entries(0).id();
+  ASSERT_TRUE(take("/f", write(file, 1, 0, true)));
+  ASSERT_TRUE(FileLeases(*machine->stored_map()).put(file, {.writer = 2, .until = {now.us + 1}}));
+  ASSERT_TRUE(machine->restore({}));
+  EXPECT_EQ(open("/f")->entries(0).writer(), 2u);
+}
+
 TEST_F(NamesMachineTest, WhoeverWritesAFileThatIsGoneHearsIt) {
   const uint64_t file = create("/f", 1)->entries(0).id();
   Step rename;
