@@ -73,10 +73,16 @@ Result<Names::Page> Names::list(const Caller& caller, BytesView path, BytesView 
 }
 
 Result<Names::Content> Names::read(const Caller& caller, BytesView path) const {
-  TRY(Place found, place(caller, path));
-  if (found.record.is_directory()) return fail(ErrorCode::invalid_argument, "{} is a directory", path);
-  if (!may(caller, found.record.entry, readable)) return denied(caller, path, "read it");
-  return std::move(found.record.content);
+  TRY(File file, read_file(caller, path));
+  return std::move(file.content);
+}
+
+Result<Names::File> Names::read_file(const Caller& caller, BytesView path) const {
+  TRY(Walk found, walk_to(caller, path));
+  Record& record = found.last().record;
+  if (record.is_directory()) return fail(ErrorCode::invalid_argument, "{} is a directory", path);
+  if (!may(caller, record.entry, readable)) return denied(caller, path, "read it");
+  return File{.entry = std::move(record.entry), .content = std::move(record.content)};
 }
 
 Result<Names::Attributes> Names::attributes(const Caller& caller, BytesView path) const {

@@ -142,6 +142,11 @@ class Names {
   using Content = asterism::Content;
   using Attributes = std::map<std::string, Bytes>;
 
+  struct File {
+    Entry entry;
+    Content content;
+  };
+
   struct Page {
     std::vector<std::pair<std::string, Entry>> entries;  // by name, in the order of bytes
     bool more = false;
@@ -156,6 +161,8 @@ class Names {
   Result<Page> list(const Caller& caller, BytesView path, BytesView after, size_t max) const;
   /// Leaves the time of access as it is, as reading changes nothing: see set_times.
   Result<Content> read(const Caller& caller, BytesView path) const;
+  /// As read(), with the entry.
+  Result<File> read_file(const Caller& caller, BytesView path) const;
   Result<Attributes> attributes(const Caller& caller, BytesView path) const;
   /// Whether the caller has all of the rights `access`: 4 to read, 2 to write, 1 to execute or to pass.
   Status check_access(const Caller& caller, BytesView path, uint16_t access) const;

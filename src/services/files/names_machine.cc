@@ -333,8 +333,8 @@ Status NamesMachine::list(const Names::Caller& caller, const Question& question,
 }
 
 Status NamesMachine::open(const Names::Caller& caller, const Question& question, Answer& answer) const {
-  TRY(const Names::Entry entry, names_.find(caller, question.path()));
-  TRY(Names::Content content, names_.read(caller, question.path()));
+  TRY(Names::File file, names_.read_file(caller, question.path()));
+  auto& [entry, content] = file;
   if (question.bytes() != 0) content = content.range(question.offset(), question.bytes());
   TRY_STATUS(describe(entry, caller.now, *answer.add_entries()));
   for (const Extent& extent : content.extents()) {

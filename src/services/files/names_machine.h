@@ -55,6 +55,7 @@ class NamesMachine final : public group::StoredMachine {
   Result<Answer> set_quota(const Names::Caller& caller, const Step& step);
   Result<Answer> make(const Names::Caller& caller, const Step& step);
   Result<Answer> create(const Names::Caller& caller, const Step& step);
+  Result<Names::Entry> create_over(const Names::Caller& caller, const Step& step);
   Result<Answer> append(const Names::Caller& caller, const Step& step);
   Result<Answer> write(const Names::Caller& caller, const Step& step);
   Result<Answer> edit(const Names::Caller& caller, const Step& step);

@@ -53,37 +53,46 @@ Result<NamesMachine::Answer> NamesMachine::make(const Names::Caller& caller, con
   return answer;
 }
 
+/// Applies a `Create` whose path exists.
+Result<Names::Entry> NamesMachine::create_over(const Names::Caller& caller, const Step& step) {
+  const std::string& path = step.path();
+  const auto& wanted = step.create();
+  TRY(const Names::Entry found, names_.find(caller, path));
+  const bool as_hdfs = caller.format >= Names::blocks_format;  // older replicas keep the entry of a replaced file
+  if (as_hdfs && !wanted.replace()) TRY_STATUS(check_unwritten(found.id, path, caller.now));
+  if (found.kind == Names::Kind::directory || !wanted.replace())
+    return fail(ErrorCode::already_exists, "{} exists already", path);
+  if (as_hdfs) return names_.replace_file(caller, path, static_cast<uint16_t>(wanted.mode()));
+  TRY_STATUS(check_unwritten(found.id, path, caller.now));
+  TRY_STATUS(names_.write(caller, path, {}));
+  return names_.find(as_administrator(caller), path);
+}
+
 Result<NamesMachine::Answer> NamesMachine::create(const Names::Caller& caller, const Step& step) {
   std::string path = step.path();
   const auto& wanted = step.create();
-  Answer answer;
-  const auto found = names_.find(caller, path);
-  if (!found && found.error().code != ErrorCode::not_found) return fail(found.error());
-  const bool as_hdfs = caller.format >= Names::blocks_format;  // older replicas keep the entry of a replaced file
-  if (found && as_hdfs && !wanted.replace()) TRY_STATUS(check_unwritten(found->id, path, caller.now));
-  if (found && (found->kind == Names::Kind::directory || !wanted.replace()))
-    return fail(ErrorCode::already_exists, "{} exists already", path);
-  if (found && as_hdfs) {
-    TRY(const Names::Entry made, names_.replace_file(caller, path, static_cast<uint16_t>(wanted.mode())));
-    path = Names::path_by_id(made.id);  // the given one may have had the id of the replaced file
-  } else if (found) {
-    TRY_STATUS(check_unwritten(found->id, path, caller.now));
-    TRY_STATUS(names_.write(caller, path, {}));
-  } else {
-    const auto make = [&] { return names_.make_file(caller, path, static_cast<uint16_t>(wanted.mode()), {}); };
-    Result<Names::Entry> file = make();
-    if (!file && file.error().code == ErrorCode::not_found && wanted.parents()) {
-      TRY_STATUS(names_.make_directory(caller, parent_of(path), 0755, true));
-      file = make();
-    }
-    TRY(std::ignore, std::move(file));
+  const bool as_hdfs = caller.format >= Names::blocks_format;
+  const auto make = [&] { return names_.make_file(caller, path, static_cast<uint16_t>(wanted.mode()), {}); };
+  Result<Names::Entry> file = make();
+  if (!file && file.error().code == ErrorCode::already_exists) {
+    file = create_over(caller, step);
+    if (file && as_hdfs) path = Names::path_by_id(file->id);  // the given one may have had the id of the replaced file
+  } else if (!file && file.error().code == ErrorCode::not_found && wanted.parents()) {
+    TRY_STATUS(names_.make_directory(caller, parent_of(path), 0755, true));
+    file = make();
   }
-  const Names::Caller owner = as_administrator(caller);
-  if (wanted.copies() != 0) TRY_STATUS(names_.set_copies(owner, path, static_cast<uint8_t>(wanted.copies())));
-  if (as_hdfs && wanted.block_bytes() != 0 && wanted.block_bytes() != Names::usual_block_bytes)
-    TRY_STATUS(names_.set_block_bytes(owner, path, wanted.block_bytes()));
-  TRY(const Names::Entry made, names_.find(owner, path));
+  TRY(Names::Entry made, std::move(file));
+
+  const bool sets_copies = wanted.copies() != 0;
+  const bool sets_blocks = as_hdfs && wanted.block_bytes() != 0 && wanted.block_bytes() != Names::usual_block_bytes;
+  if (sets_copies || sets_blocks) {
+    const Names::Caller owner = as_administrator(caller);
+    if (sets_copies) TRY_STATUS(names_.set_copies(owner, path, static_cast<uint8_t>(wanted.copies())));
+    if (sets_blocks) TRY_STATUS(names_.set_block_bytes(owner, path, wanted.block_bytes()));
+    TRY(made, names_.find(owner, path));
+  }
   TRY_STATUS(put_lease(made.id, wanted.writer(), caller.now));
+  Answer answer;
   to_proto(made, *answer.add_entries());
   if (wanted.tells_writer()) answer.mutable_entries(0)->set_writer(wanted.writer());
   return answer;
@@ -113,20 +122,20 @@ Result<NamesMachine::Answer> NamesMachine::write(const Names::Caller& caller, co
   if (!lease || lease->writer != written.writer())
     return fail(ErrorCode::closed, "{} was taken over by another writer, or removed", path);
   const Names::Caller writer = as_administrator(caller);
-  auto entry = names_.find(writer, path);
-  if ((!entry || entry->id != written.file()) && caller.format >= Names::blocks_format) {
+  auto file = names_.read_file(writer, path);
+  if ((!file || file->entry.id != written.file()) && caller.format >= Names::blocks_format) {
     path = Names::path_by_id(written.file());  // the writer follows a renamed file
-    entry = names_.find(writer, path);
-    if (!entry || entry->links == 0)
+    file = names_.read_file(writer, path);
+    if (!file || file->entry.links == 0)
       return fail(ErrorCode::closed, "{} was removed or replaced while it was written", step.path());
   }
-  if (!entry || entry->id != written.file())
+  if (!file || file->entry.id != written.file())
     return fail(ErrorCode::closed, "{} was removed or renamed while it was written", path);
 
   if (written.has_small() || written.pieces_size() > 0) {
-    TRY(Names::Content content, names_.read(writer, path));
+    Names::Content& content = file->content;
     if (written.has_offset()) {
-      if (entry->bytes != written.file_bytes())
+      if (file->entry.bytes != written.file_bytes())
         return fail(ErrorCode::closed, "{} was changed by another client after the writer's lease expired", path);
       content.resize(written.offset());
       content.append({.bytes = written.small().size(), .data = written.small()});

@@ -82,6 +82,25 @@ TEST_F(NamesMachineTest, TheRootBelongsToAll) {
   EXPECT_TRUE(take("/f", remove));
 }
 
+TEST_F(NamesMachineTest, ACreateAnswersWithTheStoredEntry) {
+  for (const uint8_t each : {Names::first_format, Names::steps_format, Names::clones_format}) {
+    format = each;
+    // The first one creates the file and its directory, and the others replace the file.
+    for (const uint32_t copies : {0, 2, 0}) {
+      const std::string path = fmt::format("/{}/f", format);
+      Step step;
+      step.mutable_create()->set_mode(0644);
+      step.mutable_create()->set_writer(1);
+      step.mutable_create()->set_parents(true);
+      step.mutable_create()->set_replace(true);
+      step.mutable_create()->set_copies(copies);
+      const Names::Entry created = from_proto(take(path, step).value().entries(0));
+      ASSERT_TRUE(take(path, write(created.id, 1, 0, true)));
+      EXPECT_EQ(created, from_proto(open(path).value().entries(0)));
+    }
+  }
+}
+
 TEST_F(NamesMachineTest, AFileHasOneWriter) {
   const uint64_t file = create("/f", 1)->entries(0).id();
   EXPECT_EQ(create("/f", 2, true).error().code, ErrorCode::already_exists);
