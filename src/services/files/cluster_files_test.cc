@@ -5,6 +5,7 @@
 
 #include <random>
 
+#include "engine/runtime/sim/sim_network.h"
 #include "engine/runtime/test_cancel.h"
 #include "services/files/test_cluster.h"
 
@@ -70,6 +71,21 @@ TEST(ClusterFiles, WhatOneNodeTakesAllNodesGive) {
     for (const auto& part : cluster.parts(0, path))
       EXPECT_EQ(part.nodes.size(), size > Names::small_bytes_max ? 3u : 0u);
   }
+}
+
+TEST(ClusterFiles, ALeaderThatIsCutOffGivesNoStaleEntry) {
+  Cluster cluster(3);
+  ASSERT_TRUE(cluster.run(0, Cluster::write(cluster.files(0), "/f", "x")));
+  uint32_t leader = 0;
+  while (cluster.files(leader).names().led() == nullptr) ASSERT_LT(++leader, 3u);
+  ASSERT_TRUE(cluster.run(leader, cluster.files(leader).find(ann, "/f")));
+
+  const uint32_t other = (leader + 1) % 3;
+  cluster.simulation.network().partition({leader}, {other, (leader + 2) % 3});
+  cluster.machine(leader).freeze(20s);
+  ASSERT_TRUE(cluster.run(other, cluster.files(other).rename(ann, "/f", "/g", false, false)));
+  ASSERT_NE(cluster.files(leader).names().led(), nullptr) << "it has not noticed";
+  EXPECT_FALSE(cluster.run(leader, cluster.files(leader).find(ann, "/f")));
 }
 
 TEST(ClusterFiles, AppendsGoOnWhereTheFileEnds) {

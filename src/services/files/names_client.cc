@@ -73,9 +73,7 @@ const NamesMachine* NamesClient::led() const {
   return group_.is_leader() ? group_.machine<NamesMachine>().get() : nullptr;
 }
 
-template <class Message>
-Bytes NamesClient::encode(const FileUser& user, Message message) const {
-  auto& caller = *message.mutable_caller();
+void NamesClient::set_caller(const FileUser& user, files::proto::Caller& caller) const {
   caller.set_user(user.name);
   for (const std::string& group : user.groups) caller.add_groups(group);
   caller.set_administrator(user.administrator);
@@ -87,12 +85,6 @@ Bytes NamesClient::encode(const FileUser& user, Message message) const {
     caller.mutable_fence()->set_writer(user.fence.writer);
     caller.mutable_fence()->set_epoch(user.fence.epoch);
   }
-  return message.SerializeAsString();
-}
-
-Task<Status> NamesClient::create_if_missing(Instant deadline) {
-  if (exists()) co_return Status();
-  co_return co_await run_to_end(tasks_, create(deadline));
 }
 
 Task<Status> NamesClient::create(Instant deadline) {
@@ -109,16 +101,19 @@ Task<void> NamesClient::make_first_directories(Instant deadline) {
     Step step;
     step.set_path(path);
     step.mutable_make_directory()->set_mode(static_cast<uint32_t>(mode));
-    (void)co_await group_.propose(encode(administrator, std::move(step)), deadline);
+    set_caller(administrator, *step.mutable_caller());
+    (void)co_await group_.propose(step.SerializeAsString(), deadline);
   }
 }
 
 Task<Result<NamesClient::Answer>> NamesClient::take(FileUser user, Step step) {
   const Instant deadline = context_.executor.now() + patience;
-  CO_TRY_STATUS(co_await create_if_missing(deadline));
+  if (!exists()) CO_TRY_STATUS(co_await run_to_end(tasks_, create(deadline)));
   group::CommandId id{context_.random.next(), context_.random.next()};
   if (user.request != 0) id = {user.request, static_cast<uint64_t>(step.step_case())};
-  const Bytes command = encode(user, std::move(step));
+  set_caller(user, *step.mutable_caller());
+  const Bytes command = step.SerializeAsString();
+  step.clear_step();  // it may have a small file's bytes
   if (is_full()) CO_TRY_STATUS(co_await check_disks());
   auto answer = co_await call_unless_full([&](Instant until) { return group_.propose(command, until, id); }, deadline);
   for (uint32_t i = 0; answer && answer->counting(); ++i) {
@@ -131,8 +126,17 @@ Task<Result<NamesClient::Answer>> NamesClient::take(FileUser user, Step step) {
 
 Task<Result<NamesClient::Answer>> NamesClient::ask(FileUser user, Question question) {
   const Instant deadline = context_.executor.now() + patience;
-  CO_TRY_STATUS(co_await create_if_missing(deadline));
-  const Bytes asked = encode(user, std::move(question));
+  if (!exists()) CO_TRY_STATUS(co_await run_to_end(tasks_, create(deadline)));
+  // A caller that asks in a loop must not hold the event loop.
+  if (group_.is_leader()) co_await yield_now();
+  set_caller(user, *question.mutable_caller());
+  const NamesMachine* machine = led();
+  if (machine != nullptr && context_.member.local_groups.is_current(group_.id())) {
+    ASSERT(!machine->gives_way());  // so no command is half applied
+    CO_TRY_STATUS(machine->check_whole());
+    co_return machine->answer(question);
+  }
+  const Bytes asked = question.SerializeAsString();
   co_return co_await call_unless_full([&](Instant until) { return group_.query(asked, until); }, deadline);
 }
 

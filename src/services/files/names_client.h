@@ -46,7 +46,6 @@ class NamesClient {
   ShardId group_id() const { return group_.id(); }
 
  private:
-  Task<Status> create_if_missing(Instant deadline);
   /// Creates the group and the first directories.
   Task<Status> create(Instant deadline);
   /// `call` is repeatable, and takes its deadline. It is given up early where full disks keep the group from answering.
@@ -56,8 +55,7 @@ class NamesClient {
   /// Errors: no_space.
   Task<Status> check_disks();
   Task<void> make_first_directories(Instant deadline);
-  template <class Message>
-  Bytes encode(const FileUser& user, Message message) const;
+  void set_caller(const FileUser& user, files::proto::Caller& caller) const;
 
   ServiceContext& context_;
   ServiceGroup group_;

@@ -351,6 +351,11 @@ Result<Bytes> NamesMachine::answer(BytesView bytes) const {
   Question question;
   if (!question.ParseFromArray(bytes.data(), static_cast<int>(bytes.size())))
     return fail(ErrorCode::invalid_argument, "a malformed question about names");
+  TRY(const Answer found, answer(question));
+  return found.SerializeAsString();
+}
+
+Result<NamesMachine::Answer> NamesMachine::answer(const Question& question) const {
   const Names::Caller caller = from_proto(question.caller());
   const std::string& path = question.path();
   Answer answer;
@@ -404,7 +409,7 @@ Result<Bytes> NamesMachine::answer(BytesView bytes) const {
     case Question::QUESTION_NOT_SET:
       return fail(ErrorCode::unsupported, "an unknown question about names");
   }
-  return answer.SerializeAsString();
+  return answer;
 }
 
 }  // namespace asterism

@@ -28,6 +28,7 @@ class NamesMachine final : public group::StoredMachine {
 
   /// On the leader.
   Result<Bytes> answer(BytesView question) const;
+  Result<files::proto::Answer> answer(const files::proto::Question& question) const;
 
   // What its leader has to see to. Names in the same map.
   const Names& names() const { return names_; }
