@@ -27,6 +27,7 @@ bool may_lack_home(const Error& error) {
 }
 
 bool is_in_home(const FileUser& user, const std::string& path) {
+  if (!path.starts_with("/user/")) return false;
   const std::string home = "/user/" + user.name;
   return !user.name.empty() && !user.name.contains('/') && (path == home || path.starts_with(home + "/"));
 }
@@ -72,9 +73,8 @@ ClusterFiles::~ClusterFiles() = default;
 
 // Names.
 
-Task<bool> ClusterFiles::make_home(FileUser user, std::string path) {
+Task<bool> ClusterFiles::make_home(FileUser user) {
   const std::string home = "/user/" + user.name;
-  if (!is_in_home(user, path)) co_return false;
   Question question;
   question.set_path(home);
   question.set_find(true);
@@ -88,18 +88,28 @@ Task<Status> ClusterFiles::make_directory_for(std::string owner, std::string pat
 }
 
 Task<Result<ClusterFiles::Answer>> ClusterFiles::take(FileUser user, Step step) {
+  if (is_in_home(user, step.path())) return take_in_home(std::move(user), std::move(step));
+  return names_.take(std::move(user), std::move(step));
+}
+
+Task<Result<ClusterFiles::Answer>> ClusterFiles::take_in_home(FileUser user, Step step) {
   auto answer = co_await names_.take(user, step);
   if (answer || !may_lack_home(answer.error())) co_return answer;
   // An earlier attempt of the request may have made the home, and then succeeded.
-  const bool may_have_succeeded = user.request != 0 && is_in_home(user, step.path());
-  if (!co_await make_home(user, step.path()) && !may_have_succeeded) co_return answer;
+  const bool may_have_succeeded = user.request != 0;
+  if (!co_await make_home(user) && !may_have_succeeded) co_return answer;
   if (user.request != 0) ++user.request;
   co_return co_await names_.take(user, std::move(step));
 }
 
 Task<Result<ClusterFiles::Answer>> ClusterFiles::ask(FileUser user, Question question) {
+  if (is_in_home(user, question.path())) return ask_in_home(std::move(user), std::move(question));
+  return names_.ask(std::move(user), std::move(question));
+}
+
+Task<Result<ClusterFiles::Answer>> ClusterFiles::ask_in_home(FileUser user, Question question) {
   auto answer = co_await names_.ask(user, question);
-  if (!answer && may_lack_home(answer.error()) && co_await make_home(user, question.path()))
+  if (!answer && may_lack_home(answer.error()) && co_await make_home(user))
     answer = co_await names_.ask(user, std::move(question));
   co_return answer;
 }

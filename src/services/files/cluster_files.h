@@ -86,6 +86,9 @@ class ClusterFiles final : public Files {
 
   Task<Result<Answer>> take(FileUser user, Step step);
   Task<Result<Answer>> ask(FileUser user, Question question);
+  /// For paths in the user's home directory, which these create if it is missing.
+  Task<Result<Answer>> take_in_home(FileUser user, Step step);
+  Task<Result<Answer>> ask_in_home(FileUser user, Question question);
   Task<Status> change(FileUser user, Step step);
   Task<Result<std::shared_ptr<FileWriter>>> create_writer(FileUser user, std::string path, Creation creation);
   /// `opened` may be the answer to an earlier attempt of the user's request. That one's lease then passes to `writer`.
@@ -108,8 +111,8 @@ class ClusterFiles final : public Files {
   /// Puts contents that lie scattered together. Nothing happens where they change meanwhile.
   Task<void> gather(std::string path, Answer edited);
   Task<Result<Answer>> gather_ranges(const std::string& path, const Answer& opened, std::vector<Range> ranges);
-  /// Whether the user's own directory was made just now, where the path leads into it.
-  Task<bool> make_home(FileUser user, std::string path);
+  /// Whether the user's own directory was made just now.
+  Task<bool> make_home(FileUser user);
   Task<Status> make_directory_for(std::string owner, std::string path);
   std::vector<NodeId> choose_nodes(size_t copies, size_t needed, const std::vector<NodeId>& avoided);
   Task<void> forget_copy(uint64_t piece);

@@ -9,6 +9,9 @@ using namespace names;
 
 namespace {
 
+/// The keys that a usual mkdir, create or rename changes, at most.
+constexpr size_t usual_changes = 5;
+
 Status check_content(const Names::Content& content, BytesView path, uint64_t block_bytes = 0) {
   if (block_bytes != 0 && content.bytes() > block_bytes * Names::blocks_max)
     return fail(ErrorCode::too_large, "{}: a file has at most {} blocks; choose a larger block size than {}", path,
@@ -109,6 +112,7 @@ Status Names::make_directory(const Caller& caller, BytesView path, uint16_t mode
   TRY(uint64_t id, next_id());
 
   Changes changes;
+  changes.reserve(usual_changes);
   Charges charges(*this);
   std::vector<Above> quotas = found.quotas();
   for (size_t i = 0; i < found.missing.size(); ++i) {
@@ -149,7 +153,10 @@ Result<Names::Entry> Names::make_file(const Caller& caller, BytesView path, uint
   directory.record.count(1, false, caller);
   Bytes next;
   ByteWriter(next).u64_be(id + 1);
-  Changes changes{directory.put(), {"n", std::move(next)}};
+  Changes changes;
+  changes.reserve(usual_changes);
+  changes.push_back(directory.put());
+  changes.push_back({.key = "n", .value = std::move(next)});
   made.move(changes, key_of('e', directory.record.entry.id, found.missing.back()));
   Charges charges(*this);
   TRY_STATUS(charges.add(found.quotas(), 1, made.record.entry.stored_bytes()));
@@ -335,6 +342,7 @@ Status Names::rename(const Caller& caller, BytesView from, BytesView to, bool re
   if (over) TRY_STATUS(check_unlink(caller, new_directory.record.entry, target.last().record.entry, to));
 
   Changes changes;
+  changes.reserve(usual_changes);
   const Bytes name(over ? target.last().name() : target.missing.back());
   Charges charges(*this);
   if (over) TRY_STATUS(charges.move(target.last(), target.quotas(), {}));

@@ -239,7 +239,7 @@ class Names {
   using Changes = std::vector<OrderedMap::Change>;
 
   Result<Walk> walk(const Caller& caller, BytesView path) const;
-  Result<Walk> descend(const Caller& caller, BytesView path, const std::vector<Bytes>& names) const;
+  Result<Walk> descend(const Caller& caller, BytesView path, std::span<const BytesView> names) const;
   Result<std::vector<Bytes>> trace(BytesView path, Bytes place) const;
   Result<std::vector<Bytes>> places_of(uint64_t id) const;
   Result<std::vector<Bytes>> other_names(const Place& file) const;

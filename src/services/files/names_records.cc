@@ -13,6 +13,8 @@ using namespace names;
 namespace {
 
 constexpr uint8_t further_name = 0;  // in the place of an entry's format
+/// Room for a usual record without the bytes of its file.
+constexpr size_t usual_record_bytes = 79;
 
 Status check_name(BytesView name, BytesView path) {
   if (name.empty()) return fail(ErrorCode::invalid_argument, "{}: a name in the path is empty", shown(path));
@@ -32,6 +34,7 @@ Result<std::vector<BytesView>> split(BytesView path) {
     return fail(ErrorCode::invalid_argument, "{}: the path does not begin with '/'", shown(path));
   std::vector<BytesView> names;
   if (path == "/") return names;
+  names.reserve(static_cast<size_t>(std::ranges::count(path, '/')));
   for (size_t begin = 1; begin <= path.size();) {
     const size_t end = std::min(path.find('/', begin), path.size());
     names.push_back(path.substr(begin, end - begin));
@@ -175,6 +178,7 @@ Names::Record Names::Record::make(const Caller& caller, Kind kind, uint64_t id, 
 
 Bytes Names::Record::encode() const {
   Bytes bytes;
+  bytes.reserve(usual_record_bytes + content.data_bytes());
   ByteWriter out(bytes);
   put_entry(out, entry);
   out.varint(attributes.size());
@@ -297,22 +301,22 @@ Result<Names::Walk> Names::walk(const Caller& caller, BytesView path) const {
   if (caller.user.size() > principal_bytes_max)
     return fail(ErrorCode::too_large, "{}: the caller's name has more than {} bytes", path, principal_bytes_max);
   if (caller.format >= clones_format && given.size() >= 2 && given[0] == ".reserved" && given[1] == ".services") {
-    std::vector<Bytes> names(given.begin() + 1, given.end());
+    std::vector<BytesView> names(given.begin() + 1, given.end());
     names.front() = services_name;
     TRY(Walk found, descend(caller, path, names));
     // Only a directory below it brings it into being, so that it is no file.
     if (names.size() == 1 && !found.missing.empty()) return fail(ErrorCode::not_found, "{} does not exist", path);
     return found;
   }
-  if (given.size() < 3 || given[0] != ".reserved" || given[1] != ".inodes")
-    return descend(caller, path, std::vector<Bytes>(given.begin(), given.end()));
+  if (given.size() < 3 || given[0] != ".reserved" || given[1] != ".inodes") return descend(caller, path, given);
 
   uint64_t id = 0;
   std::from_chars(given[2].data(), given[2].data() + given[2].size(), id);
-  const std::vector<Bytes> below(given.begin() + 3, given.end());
+  const auto below = std::span(given).subspan(3);
   if (id == root_id) return descend(caller, path, below);
   const auto walk_from = [&](Bytes place) -> Result<Walk> {
-    TRY(auto names, trace(path, std::move(place)));
+    TRY(const auto above, trace(path, std::move(place)));
+    std::vector<BytesView> names(above.begin(), above.end());
     names.insert(names.end(), below.begin(), below.end());
     return descend(caller, path, names);
   };
@@ -344,7 +348,7 @@ Result<Names::Place> Names::load(Bytes key, BytesView value) const {
   return place;
 }
 
-Result<Names::Walk> Names::descend(const Caller& caller, BytesView path, const std::vector<Bytes>& names) const {
+Result<Names::Walk> Names::descend(const Caller& caller, BytesView path, std::span<const BytesView> names) const {
   // Every call comes this way, often several times, and moving a place costs as much as decoding it.
   Walk walk;
   walk.found.reserve(names.size() + 1);

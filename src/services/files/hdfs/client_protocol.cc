@@ -8,10 +8,11 @@ namespace {
 
 template <class... Calls>
 Status decode_into(std::variant<Calls...>& call, std::string_view method, BytesView request) {
-  Status decoded = fail(ErrorCode::unsupported, "method {} is unknown", method);
-  (void)((method == Calls::method &&
-          (decoded = parse_message(request, call.template emplace<Calls>().request), true)) ||
-         ...);
+  Status decoded;
+  const bool is_known =
+      ((method == Calls::method && (decoded = parse_message(request, call.template emplace<Calls>().request), true)) ||
+       ...);
+  if (!is_known) return fail(ErrorCode::unsupported, "method {} is unknown", method);
   return decoded;
 }
 

@@ -63,6 +63,7 @@ std::string hide_colons(std::string_view path) {
 }
 
 std::string show_colons(std::string_view path) {
+  if (!path.contains(colon_word)) return std::string(path);
   std::string shown;
   for (size_t at = 0; at < path.size(); ++at) {
     if (const auto underscores = underscores_of_colon(path.substr(at))) {
