@@ -26,10 +26,13 @@ CommandId take_id(ByteReader& in) {
 }
 
 Bytes encode_outcome(BytesView id, const Result<Bytes>& outcome) {
-  Bytes bytes(id);
+  const Bytes& body = outcome ? *outcome : outcome.error().message;
+  Bytes bytes;
+  bytes.reserve(id.size() + 1 + body.size());
   ByteWriter out(bytes);
+  out.raw(id);
   out.u8(outcome ? 0 : static_cast<uint8_t>(static_cast<uint8_t>(outcome.error().code) + 1));
-  out.raw(outcome ? *outcome : outcome.error().message);
+  out.raw(body);
   return bytes;
 }
 
@@ -45,6 +48,7 @@ Result<Bytes> decode_outcome(BytesView bytes) {
 
 Bytes StoredMachine::encode(CommandId id, BytesView command) {
   Bytes bytes;
+  bytes.reserve(id_bytes + command.size());
   ByteWriter out(bytes);
   out.u64_be(id.high);
   out.u64_be(id.low);
@@ -171,7 +175,7 @@ Result<Bytes> StoredMachine::apply(const Entry& entry) {
 
   Result<Bytes> outcome = take_any(entry, id);
   const auto place = static_cast<uint16_t>(entry.index.value % outcomes_kept);
-  TRY_STATUS(map_.apply(std::vector<OrderedMap::Change>{{key_of(place), encode_outcome(id_view, outcome)}}));
+  TRY_STATUS(map_.write(key_of(place), encode_outcome(id_view, outcome)));
   put_taken(place, id);
   return outcome;
 }
