@@ -25,11 +25,13 @@ BlockedCommand::BlockedCommand(Client& client, uint32_t group, const proto::Bloc
     if (block.has_line()) place_.join(group, subjects_.back(), block.line());
   }
   client_.blocked = this;
+  client_.link.set_blocked(true);
   ++server_.blocked;
 }
 
 BlockedCommand::~BlockedCommand() {
   client_.blocked = nullptr;
+  client_.link.set_blocked(false);
   --server_.blocked;
 }
 

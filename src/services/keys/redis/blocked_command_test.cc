@@ -61,6 +61,20 @@ TEST(RedisBlocking, AClientThatHasLeftPopsNothingAndItsLaterCommandsDoNotRun) {
   EXPECT_EQ(writer("get later"), "nil");
 }
 
+TEST(RedisBlocking, ADisconnectIsSeenBehindALongPipeline) {
+  Nodes nodes;
+  TestClient &leaving = nodes.open(1), &staying = nodes.open(1), &writer = nodes.open(2);
+  for (TestClient* client : {&leaving, &staying}) {
+    client->block("blpop list 0");
+    client->send(std::vector(10, "append later " + std::string(300'000, 'x')));
+  }
+  leaving.close();
+  ASSERT_EQ(staying.next(2s), "silence");
+  writer("rpush list x");
+  EXPECT_EQ(staying.next(), "[list x]");
+  for (int count = 1; count <= 10; ++count) EXPECT_EQ(staying.next(), std::to_string(count * 300'000));
+}
+
 TEST(RedisBlocking, NothingWakesAClientButAValueOfItsTypeInItsDatabase) {
   Nodes nodes;
   TestClient &client = nodes.open(1), &writer = nodes.open(2);

@@ -10,6 +10,8 @@ namespace {
 constexpr size_t untrusted_request_bytes_max = 16 << 10, read_ahead_bytes = 1 << 20;
 /// A connection may hold so much although the node's share is used up.
 constexpr size_t small_bytes = 64 << 10;
+/// A blocked connection reads so far ahead, unless all connections together hold the second amount.
+constexpr size_t blocked_read_ahead_bytes = 16 << 20, blocked_memory_bytes_max = 96 << 20;
 constexpr size_t request_overhead_bytes = sizeof(Bytes);
 /// Clients write a whole pipeline before they read, so the backlog has room for its replies.
 constexpr size_t backlog_bytes_max = 64 << 20;
@@ -39,6 +41,11 @@ void Link::trust() {
   reader_.bytes_max = request_bytes_max;
 }
 
+void Link::set_blocked(bool is_blocked) {
+  is_blocked_ = is_blocked;
+  room_.wake_all();
+}
+
 void Link::account() {
   const size_t received = request_bytes_ + reader_.held_bytes() + other_bytes_;
   held_.set(received + pipeline_.backlog());
@@ -47,6 +54,8 @@ void Link::account() {
 
 bool Link::has_enough() const {
   if (requests_.empty()) return false;
+  if (is_blocked_ && server_.memory.used() < blocked_memory_bytes_max)
+    return request_bytes_ >= blocked_read_ahead_bytes;
   return !is_trusted_ || request_bytes_ >= (held_.share_is_used_up() ? small_bytes : read_ahead_bytes);
 }
 
@@ -80,8 +89,10 @@ Task<void> Link::read_all() {
     if (!requests_.empty()) news.wake_all();
     if (!taken) malformed_ = taken.error();
     if (!taken) break;
+    // A blocked connection may wait for ever, so it keeps no turn meanwhile.
+    if (is_blocked_ && has_enough()) large_request_turn_.release();
     // With the turn, the connection reads on only when it knows whether its transaction is still open.
-    if (has_enough() || (large_request_turn_ && !requests_.empty()))
+    if (has_enough() || (large_request_turn_ && !requests_.empty() && !is_blocked_))
       co_await room_.wait();
     else if (!co_await read_some())
       break;

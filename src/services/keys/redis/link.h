@@ -32,6 +32,8 @@ class Link {
   void set_other_bytes(size_t bytes) { other_bytes_ = bytes; }
   /// From now on requests are read ahead, and may be large.
   void trust();
+  /// Behind a blocked command it reads further ahead, to see whether the client has left.
+  void set_blocked(bool is_blocked);
 
   /// The client will send nothing more.
   bool has_ended() const { return has_ended_ || pipeline_.closed(); }
@@ -60,7 +62,7 @@ class Link {
   resp::RequestReader reader_;
   std::deque<Bytes> requests_;
   size_t request_bytes_ = 0, other_bytes_ = 0;
-  bool is_trusted_ = false, has_ended_ = false, is_draining_ = false, follows_backlog_ = false;
+  bool is_trusted_ = false, has_ended_ = false, is_draining_ = false, follows_backlog_ = false, is_blocked_ = false;
   Instant runs_until_ = Instant::never();  // no request begins after this
   std::optional<Error> malformed_;
   MemoryShare::Hold held_{&server_.memory};
