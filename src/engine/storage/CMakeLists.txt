@@ -6,3 +6,8 @@ set(failed_iterator _ZN7rocksdb24NewErrorInternalIteratorINS_5SliceEEEPNS_20Inte
 target_compile_definitions(asterism_storage PRIVATE READ_BLOCK_SYMBOL="${read_block}"
                            FAILED_ITERATOR_SYMBOL="${failed_iterator}")
 target_link_options(asterism_storage INTERFACE LINKER:--wrap=${read_block},--wrap=${failed_iterator})
+
+# See rocksdb_crc32c.cc.
+set(extend_crc32c _ZN7rocksdb6crc32c6ExtendEjPKcm)
+target_compile_definitions(asterism_storage PRIVATE EXTEND_CRC32C_SYMBOL="${extend_crc32c}")
+target_link_options(asterism_storage INTERFACE LINKER:--wrap=${extend_crc32c})

@@ -9,7 +9,6 @@
 #include <algorithm>
 #include <thread>
 
-#include "engine/base/hash.h"
 #include "engine/storage/memtable.h"
 
 namespace asterism {
@@ -53,30 +52,6 @@ class GivesWayFactory final : public rocksdb::TablePropertiesCollectorFactory {
  public:
   rocksdb::TablePropertiesCollector* CreateTablePropertiesCollector(Context) override { return new GivesWay; }
   const char* Name() const override { return "asterism.gives_way"; }
-};
-
-class FileCrc32c final : public rocksdb::FileChecksumGenerator {
- public:
-  void Update(const char* data, size_t size) override { crc_ = crc32c({data, size}, crc_); }
-  void Finalize() override {}
-  std::string GetChecksum() const override {
-    Bytes checksum;
-    ByteWriter(checksum).u32_be(crc_);
-    return checksum;
-  }
-  const char* Name() const override { return rocksdb::kStandardDbFileChecksumFuncName; }
-
- private:
-  uint32_t crc_ = 0;
-};
-
-class FileChecksums final : public rocksdb::FileChecksumGenFactory {
- public:
-  std::unique_ptr<rocksdb::FileChecksumGenerator> CreateFileChecksumGenerator(
-      const rocksdb::FileChecksumGenContext&) override {
-    return make_checksum();
-  }
-  const char* Name() const override { return "asterism.checksums"; }
 };
 
 class FunctionMerge final : public rocksdb::MergeOperator {
@@ -174,7 +149,9 @@ Result<Position> decode_position(BytesView bytes) {
   return position;
 }
 
-std::unique_ptr<rocksdb::FileChecksumGenerator> make_checksum() { return std::make_unique<FileCrc32c>(); }
+std::unique_ptr<rocksdb::FileChecksumGenerator> make_checksum() {
+  return rocksdb::GetFileChecksumGenCrc32cFactory()->CreateFileChecksumGenerator({});
+}
 
 std::shared_ptr<rocksdb::MergeOperator> make_merge_operator(const KeyValueStore::Options& options) {
   return options.merge ? std::make_shared<FunctionMerge>(options.merge, options.supersedes) : nullptr;
@@ -192,7 +169,7 @@ rocksdb::Options make_options(rocksdb::Env* env, const KeyValueStore::Options& o
   out.max_open_files = static_cast<int>(options.max_open_files);
   out.avoid_flush_during_shutdown = true;
   out.max_manifest_file_size = 4u << 20;
-  out.file_checksum_gen_factory = std::make_shared<FileChecksums>();
+  out.file_checksum_gen_factory = rocksdb::GetFileChecksumGenCrc32cFactory();
 
   // The owner flushes at memtable_bytes and is refused at 2.5 times that; RocksDB itself would flush only later.
   // An owner that is never refused decides alone what a flush holds.

@@ -29,8 +29,7 @@ inline Status to_status(const rocksdb::Status& status, const std::string& path) 
 Bytes encode_position(Position position);
 Result<Position> decode_position(BytesView bytes);
 
-/// CRC-32C of a file by the processor's own instruction, under the name and with the value of RocksDB's, which Debian
-/// builds without it.
+/// CRC-32C, by which RocksDB names whole files.
 std::unique_ptr<rocksdb::FileChecksumGenerator> make_checksum();
 /// What the bytes of a file give.
 rocksdb::Status checksum_of(rocksdb::Env* env, const std::string& path, rocksdb::FileChecksumGenerator& generator);

@@ -5,20 +5,22 @@
 namespace asterism {
 namespace rocksdb_adapters_test {
 
+uint32_t crc32c_by_tables(uint32_t before, const char* bytes,
+                          size_t size) asm("__real__ZN7rocksdb6crc32c6ExtendEjPKcm");
+
 // Files whose checksums RocksDB made itself are checked by ours, and the other way round.
 TEST(FileChecksum, IsThatOfRocksDb) {
-  const auto theirs = rocksdb::GetFileChecksumGenCrc32cFactory()->CreateFileChecksumGenerator({});
+  uint32_t theirs = 0;
   const auto ours = make_checksum();
   Bytes piece;
-  for (int i = 0; i < 100; ++i) {
-    piece.push_back(static_cast<char>(i * 37));
-    theirs->Update(piece.data(), piece.size());
+  for (int i = 0; i < 1000; ++i) {
+    theirs = crc32c_by_tables(theirs, piece.data(), piece.size());
     ours->Update(piece.data(), piece.size());
+    piece.push_back(static_cast<char>(i * 37));
   }
-  theirs->Finalize();
   ours->Finalize();
-  EXPECT_EQ(ours->GetChecksum(), theirs->GetChecksum());
-  EXPECT_STREQ(ours->Name(), theirs->Name());
+  EXPECT_EQ(load_big_endian<uint32_t>(ours->GetChecksum().data()), theirs);
+  EXPECT_STREQ(ours->Name(), rocksdb::kStandardDbFileChecksumFuncName);
 }
 
 }  // namespace rocksdb_adapters_test
