@@ -57,6 +57,16 @@ class System:
         """With that of its ended children."""
         return sum(int(ticks) for stat in self.stats() for ticks in stat[11:15]) / os.sysconf("SC_CLK_TCK")
 
+    def processor_seconds_once_idle(self, patience_s: int = 600) -> float:
+        """Waits for work in the background, such as compaction, so that it counts for the run that caused it."""
+        seconds = self.processor_seconds()
+        for _ in range(10 * patience_s):
+            time.sleep(0.1)
+            before, seconds = seconds, self.processor_seconds()
+            if seconds - before < 0.015:
+                break
+        return seconds
+
     def resident_mib(self) -> float:
         return sum(int(stat[21]) for stat in self.stats()) * os.sysconf("SC_PAGE_SIZE") / 2**20
 
