@@ -29,6 +29,7 @@
 namespace asterism {
 
 class Backups;
+class Rescue;
 
 /// A file on a node's disk which says that it has lost its rows. The node removes it when it has fetched them again.
 inline constexpr const char* rebuilding_mark = "rebuilding";
@@ -142,6 +143,7 @@ class Node {
   raft::Host& raft_host();
   ShardService& shard_service();
   Backups& backups();
+  Rescue& rescue();
   Authenticator& authenticator();
   HttpGuard& http_guard();
   Neighbours& neighbours();

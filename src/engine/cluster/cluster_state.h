@@ -237,6 +237,11 @@ class ClusterState final : public MetadataSection {
   /// See GroupMap::reassign. Only after check_assignment() and check_may_reassign().
   void reassign_group(ShardId id, std::vector<NodeId> replicas);
   void drop_groups(const std::string& scope);
+  /// Begins a change in which these nodes leave as dead ones, whatever data goes with them and however few replicas
+  /// are left. It takes the place of the change under way, of which only the joins of living nodes go on. `index` is
+  /// that of the command that is applied. Errors: invalid_argument where no member would stay, or a machine would lose
+  /// only its first node.
+  Status expel(uint64_t index, const std::set<NodeId>& gone);
 
   // Encoded commands for MetadataLog::propose. Outcomes: already_exists (another change is under way, or the node is
   // known), not_found, invalid_argument.

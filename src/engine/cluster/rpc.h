@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 
 #include "engine/base/id.h"
@@ -60,6 +61,9 @@ class Rpc {
   /// its state is found by the others. Calls to any other node never named fail with `not_found`.
   void set_peer(NodeId node, const Address& address);
   void remove_peer(NodeId node);
+  /// From now on no call goes to that node. Of its own calls only pings are answered, which tell it that it is out.
+  void shun(NodeId node);
+  const std::set<NodeId>& shunned() const { return shunned_; }
 
   /// Errors: `unavailable` where the request was certainly not delivered; `closed` or `timeout` where it may have been;
   /// `overloaded` where the queue is full; `too_large` beyond 64 MiB either way; and whatever the handler failed with.
@@ -129,6 +133,7 @@ class Rpc {
   std::unique_ptr<Listener> listener_;
   Address listens_at_;
   std::map<NodeId, Address> addresses_;
+  std::set<NodeId> shunned_;
   std::map<std::pair<NodeId, Lane>, std::unique_ptr<Peer>> peers_;  // from their first use on
   std::function<void(NodeId, bool)> on_sign_;
   uint64_t messages_sent_ = 0;

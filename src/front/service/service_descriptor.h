@@ -78,6 +78,8 @@ struct ServiceDescriptor {
   /// The service holds data if any node has this folder on its disk. A taken port is then an error of `up`.
   std::string_view data_folder;
   BackupDeclaration backup{};
+  /// What is lost with machines although its groups and shards have their replicas, for `asterism rescue`.
+  std::string_view lost_with_machines{};
   /// The service's part of a node's `memory_mib`, in 256ths. It becomes ServiceContext::memory_bytes.
   uint32_t memory_share = 0;
   std::span<const Defect> defects{};

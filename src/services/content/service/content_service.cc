@@ -83,6 +83,7 @@ ServiceDescriptor describe_content() {
           .settings = {&ipfs_peers, &ipfs_domains, &ipfs_dnslinks, &ipfs_unpinned_minutes},
           .resources = {pin_resources, name_resources},
           .data_folder = content_folder,
+          .lost_with_machines = "large blocks that have no copy on the machines that are left",
           .memory_share = 4,
           .defects = defect::of_content,
           .make = make_service<ContentService>,

@@ -108,6 +108,7 @@ ServiceDescriptor describe_files() {
           .settings = {&trash_minutes},
           .data_folder = files_folder,
           .backup = {.item = "directory"},
+          .lost_with_machines = "the contents of files that have no copy on the machines that are left",
           .memory_share = 8,
           .defects = defect::of_files,
           .make = make_service<FilesService>,

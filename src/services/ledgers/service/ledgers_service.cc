@@ -149,6 +149,7 @@ ServiceDescriptor describe_ledgers() {
       .resources = {chain_resources},
       .data_folder = ledgers_folder,
       .backup = {.item = "wallet", .item_prefix = bitcoin::wallet_item},
+      .lost_with_machines = "the Bitcoin wallets of the machines that are gone",
       .memory_share = 8,
       .defects = defect::of_ledgers,
       .make = make_service<LedgerService>,

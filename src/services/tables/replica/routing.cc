@@ -59,6 +59,8 @@ Result<Requirement> require(Consistency consistency, const std::vector<NodeId>& 
     case Consistency::local_serial:
       return fail(ErrorCode::invalid_argument, "{} is not supported for this request", to_string(consistency));
   }
+  // All datacenters of the keyspace are gone. ANY and ALL must not acknowledge what no node stores.
+  if (replicas.empty()) result.quorums.front().required = 1;
   return result;
 }
 

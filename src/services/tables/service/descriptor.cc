@@ -68,6 +68,7 @@ ServiceDescriptor describe_tables() {
           .required = true,
           .ports = {{.name = "cql", .standard = 9042, .clients = "CQL clients", .place_on_core = 2}},
           .data_folder = store_folder,
+          .lost_with_machines = "rows that were written at ONE or ANY and had reached no machine that is left",
           .defects = defect::of_tables,
           .open_store = open_row_store,
           .make_emergency_workload = simulation::make_emergency_keyspaces};
