@@ -1,4 +1,6 @@
+#include <fcntl.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <thread>
@@ -95,6 +97,27 @@ TEST_F(LogFileTest, KeepsTwoFilesAtMost) {
   for (int i = 0; i < 100; ++i) (*sink)->write(LogLevel::info, "test", "a line of the log");
   EXPECT_LE(std::filesystem::file_size(folder + "/log"), 1000u);
   EXPECT_LE(std::filesystem::file_size(folder + "/log.1"), 1000u);
+}
+
+TEST_F(LogFileTest, AFileThatTakesNothingHoldsNoCaller) {
+  const std::string path = folder + "/pipe";
+  ASSERT_EQ(::mkfifo(path.c_str(), 0600), 0);
+  const int reader = ::open(path.c_str(), O_RDONLY | O_NONBLOCK);
+  auto sink = FileLogSink::open(path);
+  ASSERT_TRUE(sink);
+  constexpr int64_t lines = 2000;
+  for (int64_t i = 0; i < lines; ++i) (*sink)->write(LogLevel::info, "test", std::string(4000, 'x'));
+
+  std::thread closer([&] { sink->reset(); });
+  ::fcntl(reader, F_SETFL, 0);
+  std::string text;
+  char block[1 << 16];
+  for (ssize_t got; (got = ::read(reader, block, sizeof block)) > 0;) text.append(block, static_cast<size_t>(got));
+  closer.join();
+  ::close(reader);
+  const int64_t kept = std::ranges::count(text, '\n') - 1;
+  EXPECT_GT(kept, 1000);
+  EXPECT_TRUE(text.ends_with(fmt::format(" {} lines were dropped while the disk did not take them\n", lines - kept)));
 }
 
 }  // namespace

@@ -6,13 +6,15 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <utility>
 
 #include "engine/runtime/real/core.h"
 #include "engine/runtime/real/system_file.h"
 
 namespace asterism {
 
-static constexpr size_t max_line_bytes = 4096;
+static constexpr size_t max_line_bytes = 4096, waiting_line_bytes_max = 4 << 20;
+static constexpr auto line_write_patience = std::chrono::milliseconds(100);
 
 std::string format_log_line(int64_t wall_us, LogLevel level, std::string_view component, std::string_view message) {
   const time_t seconds = wall_us / 1'000'000;
@@ -53,6 +55,7 @@ Result<std::unique_ptr<FileLogSink>> FileLogSink::open(const std::string& path, 
 }
 
 FileLogSink::~FileLogSink() {
+  thread_.reset();
   if (descriptor_ >= 0) ::close(descriptor_);
 }
 
@@ -66,8 +69,35 @@ bool FileLogSink::reopen() {
 }
 
 void FileLogSink::write(LogLevel level, std::string_view component, std::string_view message) {
-  const std::string line = format_log_line(RealClock().wall_now().us, level, component, message);
-  std::lock_guard lock(mutex_);
+  std::string line = format_log_line(RealClock().wall_now().us, level, component, message);
+  std::unique_lock lock(mutex_);
+  if (queued_bytes_ - written_bytes_ > waiting_line_bytes_max) {
+    ++dropped_lines_;
+    return;
+  }
+  queued_bytes_ += line.size();
+  const uint64_t end = queued_bytes_;
+  thread_->submit([this, line = std::move(line)] { write_queued(line); });
+  if (is_behind_) return;
+  const bool is_written = line_written_.wait_for(lock, line_write_patience, [&] { return written_bytes_ >= end; });
+  if (!is_written) is_behind_ = true;
+}
+
+void FileLogSink::write_queued(const std::string& line) {
+  append(line);
+  std::unique_lock lock(mutex_);
+  written_bytes_ += line.size();
+  const bool has_caught_up = written_bytes_ == queued_bytes_;
+  if (has_caught_up) is_behind_ = false;
+  const uint64_t dropped = has_caught_up ? std::exchange(dropped_lines_, 0) : 0;
+  lock.unlock();
+  line_written_.notify_all();
+  if (dropped == 0) return;
+  const std::string notice = fmt::format("{} lines were dropped while the disk did not take them", dropped);
+  append(format_log_line(RealClock().wall_now().us, LogLevel::warning, "log", notice));
+}
+
+void FileLogSink::append(const std::string& line) {
   if (size_ + line.size() > max_bytes_) {
     ::rename(path_.c_str(), (path_ + ".1").c_str());
     reopen();

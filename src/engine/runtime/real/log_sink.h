@@ -1,12 +1,14 @@
 // Where the log lines of a real process go.
 #pragma once
 
+#include <condition_variable>
 #include <memory>
 #include <mutex>
 #include <string>
 
 #include "engine/base/log.h"
 #include "engine/base/result.h"
+#include "engine/runtime/real/thread_pool.h"
 
 namespace asterism {
 
@@ -25,6 +27,10 @@ class DescriptorLogSink final : public LogSink {
 };
 
 /// Appends to a file. At `max_bytes` the file is renamed to "<path>.1", whose predecessor is lost: two files at most.
+///
+/// A disk that hangs must not hold the event loop. So a thread writes, and write() waits for it for 100 ms at most;
+/// then no call waits until the thread has caught up. Beyond 4 MiB of waiting lines, further ones are dropped and
+/// counted.
 class FileLogSink final : public LogSink {
  public:
   static Result<std::unique_ptr<FileLogSink>> open(const std::string& path, uint64_t max_bytes = 16 << 20);
@@ -34,12 +40,21 @@ class FileLogSink final : public LogSink {
  private:
   FileLogSink(std::string path, uint64_t max_bytes) : path_(std::move(path)), max_bytes_(max_bytes) {}
   bool reopen();
+  void append(const std::string& line);
+  void write_queued(const std::string& line);
 
+  // For the thread.
   std::string path_;
   uint64_t max_bytes_;
-  std::mutex mutex_;
   int descriptor_ = -1;
   uint64_t size_ = 0;
+
+  std::mutex mutex_;  // guards what follows
+  std::condition_variable line_written_;
+  uint64_t queued_bytes_ = 0, written_bytes_ = 0;  // since the start
+  uint64_t dropped_lines_ = 0;
+  bool is_behind_ = false;
+  std::unique_ptr<ThreadPool> thread_ = std::make_unique<ThreadPool>(1);
 };
 
 }  // namespace asterism
