@@ -9,7 +9,7 @@ namespace {
 struct Kind {
   const char* name;
   Duration FaultPlan::* mean;
-  int rarity;  // how much rarer than the typical fault
+  int rarity;  // how much rarer than the typical fault; 0: a random plan leaves it out
 };
 constexpr Kind kinds[] = {
     {"crash_kill", &FaultPlan::crash_kill, 1},
@@ -27,6 +27,7 @@ constexpr Kind kinds[] = {
     {"clock_drift", &FaultPlan::clock_drift, 1},
     {"wrong_clock", &FaultPlan::wrong_clock, 1},
     {"slow_link", &FaultPlan::slow_link, 1},
+    {"sickness", &FaultPlan::sickness, 0},
 };
 
 }  // namespace
@@ -34,6 +35,7 @@ constexpr Kind kinds[] = {
 FaultPlan FaultPlan::from(Random& random, Duration scale) {
   FaultPlan plan;
   for (const Kind& kind : kinds) {
+    if (kind.rarity == 0) continue;
     const bool on = random.chance(0.4);
     const double factor = 0.3 + 2.7 * random.unit();
     if (on) plan.*kind.mean = Duration(static_cast<int64_t>(static_cast<double>(scale.count()) * factor)) * kind.rarity;
@@ -95,6 +97,7 @@ void Nemesis::start() {
   arm(plan_.clock_drift, &Nemesis::clock_drift);
   arm(plan_.wrong_clock, &Nemesis::wrong_clock);
   arm(plan_.slow_link, &Nemesis::slow_link);
+  arm(plan_.sickness, &Nemesis::sickness);
 }
 
 /// Remembers the scheduled event, so that heal() can cancel it.
@@ -299,6 +302,20 @@ void Nemesis::slow_link() {
   simulation_.network().slow_down(from, to, bytes_per_second, some(2 * plan_.lasts_max));
 }
 
+void Nemesis::sickness() {
+  Machine* machine = pick_healthy();
+  const Machine& other = any();
+  if (machine == nullptr || machine == &other) return;
+  const Duration time = random_between(random_, 4s, 10s);
+  mark_down(*machine, time);
+  const uint64_t kind = random_.below(3);
+  if (kind == 0) return cut({machine->index()}, {other.index()}, true, time);
+  machine->tell(fmt::format("its disk {} for {} ms", kind == 1 ? "hangs" : "takes 2 s for a sync", time / 1ms));
+  if (kind == 1) return machine->disk().hang_for(time);
+  machine->disk().set_sync_delay(2s);
+  later(time, [machine] { machine->disk().set_sync_delay({}); });
+}
+
 void Nemesis::heal() {
   if (active_) simulation_.network().options() = normal_network_;
   active_ = false;
@@ -310,6 +327,7 @@ void Nemesis::heal() {
   set_clock_right();
   for (Machine* machine : machines_) {
     machine->disk().set_slowness(1);
+    machine->disk().set_sync_delay({});
     machine->disk().store().set_capacity(machine->normal_capacity());
     machine->disk().store().set_error_rates(0, 0, 0);
     machine->set_drift(0);

@@ -23,6 +23,9 @@ struct FaultPlan {
   Duration wrong_clock{0};
   /// One link carries 100 KB/s to 10 MB/s.
   Duration slow_link{0};
+  /// One machine is sick for 4 to 10 s: its disk hangs, its syncs take 2 s, or its link to one other is cut one way.
+  /// from() leaves it off.
+  Duration sickness{0};
   /// How long faults that end by themselves last, at most.
   Duration lasts_max = 5s;
   Duration restart_after_max = 3s;
@@ -85,6 +88,7 @@ class Nemesis {
   void wrong_clock();
   void set_clock_right();
   void slow_link();
+  void sickness();
 
   Simulation& simulation_;
   std::vector<Machine*> machines_;

@@ -139,12 +139,15 @@ Duration SimDisk::latency(Cost cost, uint64_t bytes) {
   return Duration(static_cast<int64_t>(static_cast<double>(normal.count()) * slowness_));
 }
 
+Instant SimDisk::works_from() const { return std::max(machine_.simulation().now(), hangs_until_); }
+
 template <class T>
 void SimDisk::submit(const std::shared_ptr<Queue>& queue, Cost cost, uint64_t bytes,
                      std::move_only_function<Result<T>()> effect, Callback<T> done) {
   Simulation& simulation = machine_.simulation();
   machine_.trace(EventKind::disk, queue->id << 8 | static_cast<uint64_t>(cost), bytes);
-  queue->last = std::max(simulation.now() + latency(cost, bytes), queue->last + 1ns);
+  const Duration delay = cost == Cost::sync ? sync_delay_ : Duration{0};
+  queue->last = std::max(works_from() + latency(cost, bytes) + delay, queue->last + 1ns);
   queue->operations.push_back([this, queue, effect = std::move(effect), done = std::move(done)](bool deliver) mutable {
     Result<T> result = effect();
     account();
@@ -206,7 +209,7 @@ void SimDisk::run_blocking(std::move_only_function<Status()> work, Callback<void
   blocking_[id] = std::make_unique<Blocking>(std::move(work), std::move(done));
   machine_.trace(EventKind::blocking, id);
   Simulation& simulation = machine_.simulation();
-  simulation.schedule(simulation.now() + latency(Cost::metadata, 0), EventKind::blocking, machine_.index(),
+  simulation.schedule(works_from() + latency(Cost::metadata, 0), EventKind::blocking, machine_.index(),
                       [this, id] { run_blocking_now(id); });
 }
 
@@ -284,6 +287,16 @@ std::string SimDisk::rocksdb_path(const std::string& path) const { return std::s
 void SimDisk::set_slowness(double factor) {
   if (factor > 1) machine_.simulation().count(Fault::slow_disk);
   slowness_ = factor;
+}
+
+void SimDisk::set_sync_delay(Duration delay) {
+  if (delay > 0ns) machine_.simulation().count(Fault::slow_disk);
+  sync_delay_ = delay;
+}
+
+void SimDisk::hang_for(Duration time) {
+  machine_.simulation().count(Fault::slow_disk);
+  hangs_until_ = machine_.simulation().now() + time;
 }
 
 void SimDisk::cut_off_blocking_work() {

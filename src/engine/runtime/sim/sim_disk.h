@@ -47,6 +47,10 @@ class SimDisk final : public Disk {
   /// Multiplies all latencies; 1 is normal.
   void set_slowness(double factor);
   double slowness() const { return slowness_; }
+  /// Each sync takes so much longer. Zero is normal.
+  void set_sync_delay(Duration delay);
+  /// No operation completes that starts from now on, until that time is over.
+  void hang_for(Duration time);
 
   // For the machine.
 
@@ -68,6 +72,7 @@ class SimDisk final : public Disk {
   struct Blocking;  // one run_blocking
 
   Duration latency(Cost cost, uint64_t bytes);
+  Instant works_from() const;
   template <class T>
   void submit(const std::shared_ptr<Queue>& queue, Cost cost, uint64_t bytes,
               std::move_only_function<Result<T>()> effect, Callback<T> done);
@@ -85,6 +90,8 @@ class SimDisk final : public Disk {
   FileStore store_;
   std::unique_ptr<RocksEnv> env_;
   double slowness_ = 1;
+  Duration sync_delay_{0};
+  Instant hangs_until_{0};
   std::shared_ptr<Queue> names_;
   uint64_t next_id_ = 0;
   std::map<uint64_t, std::weak_ptr<Queue>> queues_;
