@@ -2,6 +2,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 
 #include "engine/ports/clock.h"
 #include "engine/ports/disk.h"
@@ -22,6 +23,10 @@ class DiskReserve {
   uint64_t bytes() const;
   /// What can be written before the reserve is touched.
   uint64_t spare_bytes();
+  /// None before the first measurement. Starts no new one.
+  std::optional<uint64_t> measured_free_bytes() const {
+    return known_->free_bytes != UINT64_MAX ? std::optional(known_->free_bytes) : std::nullopt;
+  }
   /// Whether any log has been opened.
   bool is_in_use() const { return in_use_; }
 

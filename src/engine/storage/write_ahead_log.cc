@@ -138,8 +138,10 @@ Task<void> WriteAheadLog::write_first_batch() {
   const Instant begun = executor_.now();
   if (std::exchange(sync_wanted_, false)) pending_.front().synced = true;
   writing_ = true;
+  busy_since_ = begun;
   Status status = co_await write_batch(pending_.front());
   writing_ = false;
+  busy_since_.reset();
   if (!status) {
     failure_ = std::move(status).error();
     co_return;
@@ -152,6 +154,7 @@ Task<void> WriteAheadLog::write_first_batch() {
   batch_deadline_ = now + std::min<Duration>(2 * (now - begun), batch_wait_max);
   pending_bytes_ -= batch.end.value - batch.base.value - mark_bytes;
   room_.wake_all();
+  if (batch.synced) sync_times_.record(now - begun);
   if (batch.synced) now_durable(stored_);
   if (batch.synced && batch.end.value == batch.base.value + mark_bytes) marked_end_ = batch.end;
   unmarked_.wake_one();
@@ -168,12 +171,21 @@ void WriteAheadLog::now_durable(Position end) {
 /// Where no batch follows that could be synced instead.
 Task<void> WriteAheadLog::sync_stored() {
   sync_wanted_ = false;
-  if (Status status = co_await sync(*file_); !status) {
+  busy_since_ = executor_.now();
+  Status status = co_await sync(*file_);
+  busy_since_.reset();
+  if (!status) {
     failure_ = std::move(status).error();
     co_return;
   }
   ++counters_.syncs;
   now_durable(stored_);
+}
+
+void WriteAheadLog::probe() {
+  if (busy_since_ || !pending_.empty() || !refusal()) return;
+  open_batch(false).synced = true;
+  work_.wake_one();
 }
 
 /// Syncs what relaxed records left, and ends a log to which nothing is added with a batch of its mark alone: without

@@ -10,6 +10,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "engine/base/metrics.h"
 #include "engine/ports/disk.h"
 #include "engine/runtime/channel.h"
 #include "engine/runtime/executor.h"
@@ -110,6 +111,12 @@ class WriteAheadLog final : public SharedLog {
     uint64_t records = 0, batches = 0, syncs = 0, bytes = 0;  // marks and headers count as bytes only
   };
   const Counters& counters() const { return counters_; }
+  /// Of synced batches, from their write to the end of their sync.
+  const LatencyHistogram& sync_times() const { return sync_times_; }
+  /// When the write or sync began that is in flight.
+  std::optional<Instant> busy_since() const { return busy_since_; }
+  /// Syncs a batch without records, unless the log has work. It shows in busy_since() how the disk is.
+  void probe();
   /// What broke the log.
   const std::optional<Error>& failure() const { return failure_; }
 
@@ -190,6 +197,8 @@ class WriteAheadLog final : public SharedLog {
   bool writing_ = false, closing_ = false, closed_ = false;
   std::optional<Error> failure_;
   Counters counters_;
+  LatencyHistogram sync_times_;
+  std::optional<Instant> busy_since_;
   Position read_base_;  // the segment that read_file_ is
   std::shared_ptr<File> read_file_;
   WaitQueue work_, room_, released_, idle_, unmarked_;

@@ -78,6 +78,33 @@ TEST(WriteAheadLog, ALoneRecordIsWrittenAtOnceWithOneSync) {
   rig.run(body());
 }
 
+TEST(WriteAheadLog, ProbesShowTheTimeOfASyncAndLeaveNoRecord) {
+  TestRig rig;
+  std::vector<Copy> replayed;
+  auto probe = [&]() -> Task<void> {
+    auto log = must(co_await open_log(rig, replayed, small_segments()));
+    for (int i = 0; i < 200; ++i) {
+      const uint64_t syncs = log->sync_times().count();
+      log->probe();
+      log->probe();
+      co_await sleep_for(20us);
+      EXPECT_TRUE(log->busy_since());
+      co_await sleep_for(1s);
+      EXPECT_FALSE(log->busy_since());
+      EXPECT_EQ(log->sync_times().count(), syncs + 1);
+    }
+    must(co_await log->append_durably(ShardId{1}, 1, "behind the probes"));
+  };
+  rig.run(probe());
+  rig.crash_and_restart(sim::Crash::power);
+  auto check = [&]() -> Task<void> {
+    auto log = must(co_await open_log(rig, replayed, small_segments()));
+    EXPECT_EQ(replayed.size(), 1u);
+    EXPECT_TRUE(must(co_await log->verify()).empty());
+  };
+  rig.run(check());
+}
+
 TEST(WriteAheadLog, GroupCommitSharesSyncsAmongAllOwners) {
   TestRig rig;
   std::vector<Copy> replayed;
