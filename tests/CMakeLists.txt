@@ -158,6 +158,10 @@ python_test(fault.lost_logs 400 fault tests/fault/test_lost_logs.py -m "not long
 python_test(fault.wrong_disks 240 fault tests/fault/test_wrong_disks.py)
 python_test(fault.broken_changes 300 fault tests/fault/test_broken_changes.py -m "not long")
 python_test(fault.full_disk 180 fault tests/fault/test_full_disk.py -m "not long")
+python_test(fault.sick_nodes 300 fault -s tests/fault/test_sick_nodes.py)
+# It times a takeover, and takes the addresses of the bridge.
+set_tests_properties(fault.sick_nodes PROPERTIES RUN_SERIAL ON)
+python_test(fault.growth 120 fault tests/fault/test_growth.py -m "not long")
 python_test(fault.long_reads 240 fault tests/fault/test_long_reads.py)
 python_test(fault.large_requests 120 fault tests/fault/test_large_requests.py -m "not long")
 python_test(fault.stalls 300 fault -s tests/fault/test_stalls.py)

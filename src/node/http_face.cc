@@ -2,6 +2,7 @@
 
 #include <boost/json.hpp>
 
+#include "engine/cluster/verdict_watch.h"
 #include "front/access/over_limit.h"
 #include "front/service/json_router.h"
 #include "front/service/request_parts.h"
@@ -79,7 +80,13 @@ HttpHandler HttpFace::guarded(HttpHandler handler, bool superuser) {
 
 /// Needs no login, so it names services only.
 static HttpResponse health_page(Node& node) {
-  if (node.state() != NodeState::serving) return HttpResponse::text(503, std::string(to_string(node.state())) + "\n");
+  const NodeVerdict verdict = node.verdict();
+  // Where no other node could do better, a load balancer must go on sending the reads.
+  const bool is_full_like_others = node.state() == NodeState::full && verdict.standing == Standing::serves_on &&
+                                   node.verdict_watch().may_step_aside();
+  if (node.state() != NodeState::serving && !is_full_like_others)
+    return HttpResponse::text(503, std::string(to_string(node.state())) + "\n");
+  if (verdict.steps_aside()) return HttpResponse::text(503, fmt::format("sick: {}\n", describe(verdict.ailment)));
   const Health health = node.health();
   if (health.metadata_has_majority()) return HttpResponse::text(200, "serving\n");
   std::vector<std::string> services;
@@ -101,7 +108,7 @@ static Task<void> fetch_member_report(Node& node, NodeId member, RpcMethod metho
 static Task<HttpResponse> members_page(Node& node, Executor& executor, RpcMethod method, boost::json::object reports) {
   TaskGroup asking(executor);
   for (const auto& [id, member] : node.cluster().nodes())
-    if (!reports.contains(member.name) && node.liveness().up(id))
+    if (!reports.contains(member.name) && node.liveness().answers(id))
       asking.spawn(fetch_member_report(node, id, method, executor.now() + member_report_limit, reports));
   co_await asking.join();
   co_return HttpResponse::json(200, boost::json::serialize(reports));
@@ -208,7 +215,10 @@ HttpResponse HttpFace::begin_drain(const HttpRequest& request) {
 Task<HttpResponse> HttpFace::problems() {
   constexpr Duration hot_groups_limit = 300ms;
   boost::json::array errors, warnings;
-  std::vector<Problem> all = co_await node_.find_problems(ports_.executor.now() + problems_limit);
+  std::vector<Problem> all = co_await node_.find_sick_nodes();
+  for (Problem& found : co_await node_.find_problems(ports_.executor.now() + problems_limit))
+    all.push_back(std::move(found));
+  std::ranges::move(node_.find_loss_risks(), std::back_inserter(all));
   for (Problem& failing : co_await node_.find_failing_programs(ports_.executor.now() + failing_programs_limit))
     all.push_back(std::move(failing));
   for (const Problem& problem : all)
@@ -217,8 +227,12 @@ Task<HttpResponse> HttpFace::problems() {
   boost::json::array hot;
   for (const Problem& group : co_await node_.find_hot_groups(ports_.executor.now() + hot_groups_limit))
     hot.push_back({{"service", group.service}, {"what", group.what}});
-  const boost::json::object answer{
-      {"errors", std::move(errors)}, {"warnings", std::move(warnings)}, {"hot", std::move(hot)}};
+  boost::json::array stopped;
+  for (const Problem& problem : node_.health().lost_majorities()) stopped.emplace_back(problem.service);
+  const boost::json::object answer{{"errors", std::move(errors)},
+                                   {"warnings", std::move(warnings)},
+                                   {"hot", std::move(hot)},
+                                   {"without_majority", std::move(stopped)}};
   co_return HttpResponse::json(200, boost::json::serialize(answer));
 }
 

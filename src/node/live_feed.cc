@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <boost/json.hpp>
+#include "engine/cluster/verdict_watch.h"
 
 #include "node/change_report.h"
 #include "node/node_rpc.h"
@@ -28,8 +29,19 @@ std::string describe_liveness(Node& observer, NodeId changed, bool up) {
     for (const NodeId other : cluster.nodes_of_machine(changed))
       if (other != changed) ++(observer.liveness().up(other) ? others_up : others_down);
   if (up) return others_down == 0 ? name + " is up" : "";
+  if (observer.liveness().answers(changed)) return cluster.name_of(changed) + " is sick, and counts as down";
   if (others_up == 0) return name + " went down";
   return others_down == 0 ? fmt::format("a core of {} went down", name) : "";
+}
+
+/// Empty where all members are alive.
+std::string describe_dead_nodes(Node& observer) {
+  constexpr size_t named_max = 10;
+  std::vector<std::string_view> names;
+  for (const auto& [id, node] : observer.cluster().nodes())
+    if (!observer.verdict_watch().is_alive(id)) names.push_back(node.name);
+  if (names.size() > named_max) return fmt::format("{} nodes are down", names.size());
+  return names.empty() ? "" : fmt::format("{} {} down", fmt::join(names, ", "), names.size() == 1 ? "is" : "are");
 }
 
 }  // namespace
@@ -144,7 +156,7 @@ void LiveFeed::ask_others() {
   std::vector<NodeId> others;
   for (const NodeInfo* node : node_.cluster().nodes_and_joiners()) others.push_back(node->id);
   for (const NodeId id : others) {
-    if (id == node_.config().id || peers_[id].asking || !node_.liveness().up(id)) continue;
+    if (id == node_.config().id || peers_[id].asking || !node_.liveness().answers(id)) continue;
     peers_[id].asking = true;
     tasks_.spawn(ask(id));
   }
@@ -187,6 +199,7 @@ Task<void> LiveFeed::ask_supervisor() {
 std::string_view LiveFeed::state_of(const NodeInfo& node, Peer& peer) {
   const auto& change = node_.cluster().change();
   const bool comes = change && change->comes.contains(node.id);
+  if (node_.liveness().verdict_of(node.id).standing == Standing::absent) return "sick";
   if (!node_.liveness().up(node.id)) return comes ? "joining" : "down";
   if (peer.load && peer.misses >= suspect_after_misses) return "suspect";
   if (comes) return "joining";
@@ -215,7 +228,7 @@ boost::json::object LiveFeed::node_object(const NodeInfo& node) {
   if (node.place.machine) out["machine"] = node.place.machine.value;
   Peer& peer = peers_[node.id];
   if (self) peer.load = node_.load();
-  if (!node_.liveness().up(node.id)) peer.load.reset();
+  if (!node_.liveness().answers(node.id)) peer.load.reset();
   const std::string_view state = state_of(node, peer);
   watch_state(node, state);
   out["state"] = state;
@@ -238,6 +251,8 @@ std::string LiveFeed::view_message() {
   view["leaderless"] = node_.leaderless();
   const Health health = node_.health();
   boost::json::array& warnings = view["warnings"].emplace_array();
+  if (const std::string dead = describe_dead_nodes(node_); !dead.empty()) warnings.emplace_back(dead);
+  for (const std::string& sentence : node_.describe_sick_nodes()) warnings.emplace_back(sentence);
   for (const Problem& problem : health.lost_majorities()) warnings.emplace_back(problem.service + ": " + problem.what);
   if (auto report = change_report(node_.cluster(), health)) {
     view["change"] = std::move(*report);

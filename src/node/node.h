@@ -30,6 +30,7 @@ namespace asterism {
 
 class Backups;
 class Rescue;
+class VerdictWatch;
 
 /// A file on a node's disk which says that it has lost its rows. The node removes it when it has fetched them again.
 inline constexpr const char* rebuilding_mark = "rebuilding";
@@ -154,6 +155,14 @@ class Node {
   Health health() const;
   /// Lost data, lost majorities and missing replicas. Reads none of the data.
   Task<std::vector<Problem>> find_problems(Instant deadline);
+  NodeVerdict verdict() const;
+  const VerdictWatch& verdict_watch() const;
+  /// A sentence for each node that is sick, from what this one knows.
+  std::vector<std::string> describe_sick_nodes() const;
+  /// The same as warnings, with the other ends of all broken links.
+  Task<std::vector<Problem>> find_sick_nodes();
+  /// What the loss of any one machine, rack or datacenter would lose or stop, and what mends that.
+  std::vector<Problem> find_loss_risks() const;
   /// The groups that are hot, in words. Their hottest keys are named only where no login is required.
   Task<std::vector<Problem>> find_hot_groups(Instant deadline);
   /// Users' programs that keep failing, as warnings.

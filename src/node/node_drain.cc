@@ -99,7 +99,8 @@ Task<void> Node::Parts::send_clients_away() {
 
 Task<void> Node::Parts::drain(bool force) {
   drain_error.reset();
-  if (!force) {
+  // The other nodes do without an absent one already.
+  if (!force && member->liveness.verdict_of(config.id).standing != Standing::absent) {
     if (Status steady = co_await wait_for_steady(); !steady) {
       drain_error = steady.error().message;
       log.warning("is not drained: {}", *drain_error);

@@ -105,8 +105,21 @@ std::map<std::string, uint64_t> Node::Parts::count_leaderless() const {
 
 boost::json::object Node::leaderless() const { return boost::json::value_from(parts_->count_leaderless()).as_object(); }
 
+/// By service.
+static std::map<std::string, uint64_t> count_degraded(const Member& member, const Health& names) {
+  std::map<std::string, uint64_t> counts;
+  const auto count = [&](const auto& data) {
+    if (!std::ranges::all_of(data.replicas, [&](NodeId node) { return member.liveness.up(node); }))
+      ++counts[names.name_of(data.scope).service];
+  };
+  for (const auto& [id, shard] : member.cluster.shards()) count(shard);
+  for (const auto& [id, group] : member.cluster.groups().all()) count(group);
+  return counts;
+}
+
 void Node::Parts::report_services(MetricsPage& page) const {
   const std::map<std::string, uint64_t> leaderless = count_leaderless();
+  std::map<std::string, uint64_t> degraded = count_degraded(*member, health());
   for (const ServiceDescriptor* service : services_on()) {
     const Traffic traffic = traffic_of(*service);
     const MetricLabels label{{"service", service->name}};
@@ -118,6 +131,8 @@ void Node::Parts::report_services(MetricsPage& page) const {
                    traffic.time, label);
     page.gauge("asterism_service_groups_leaderless", "Groups of the cluster without a leader or a majority.",
                static_cast<double>(leaderless.at(std::string(service->name))), label);
+    page.gauge("asterism_service_groups_degraded", "Groups and shards of the cluster with a replica that is down.",
+               static_cast<double>(degraded[std::string(service->name)]), label);
     page.counter("asterism_service_loop_seconds_total", "Time that the event loop worked for the service.",
                  traffic.loop_time, label);
   }

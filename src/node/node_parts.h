@@ -115,6 +115,7 @@ struct Node::Parts {
   boost::json::object history_object();
   std::map<std::string, uint64_t> count_leaderless() const;
   void report_services(MetricsPage& page) const;
+  void report_sickness(MetricsPage& page) const;
   ChargedTo charge(const ServiceDescriptor& service) const { return {ports.executor.meter(), account_of(service)}; }
   void note_hold(const LoopMeter::Timed& hold);
   boost::json::array slow_requests() const;

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "engine/base/memory_allowance.h"
+#include "engine/cluster/verdict_watch.h"
 
 namespace asterism {
 
@@ -15,6 +16,12 @@ boost::json::object Node::Parts::load_object() {
   out["clock_us"] = ports.executor.agreed_clock().machine().wall_now().us;
   if (tuning.environment != nullptr) out["version"] = tuning.environment->version();
   if (!unserved.empty()) out["unserved"] = boost::json::array(unserved.begin(), unserved.end());
+  const VerdictWatch& watch = member->verdict_watch();
+  if (const NodeVerdict verdict = watch.verdict(); verdict.is_sick())
+    out["sick"] = {{"ailment", to_string(verdict.ailment)},
+                   {"reason", watch.reason_of(config.id)},
+                   {"steps_aside", verdict.steps_aside()}};
+  if (const auto bytes = watch.free_bytes()) out["free_bytes"] = *bytes;
   shard_service->describe_load(out, loop_lag);
   if (!http) return out;
   add_traffic(out);
@@ -30,6 +37,7 @@ void Node::report(MetricsPage& page) const {
   const Parts& parts = *parts_;
   for (const auto& [name, each] : parts.services) each->report(page);
   parts.report_services(page);
+  parts.report_sickness(page);
   const auto& log = parts.member->wal().counters();
   page.counter("asterism_wal_records_total", "Records in the write-ahead log.", log.records);
   page.counter("asterism_wal_syncs_total", "Syncs of the write-ahead log.", log.syncs);
@@ -47,7 +55,7 @@ void Node::report(MetricsPage& page) const {
   page.gauge("asterism_shards", "Shards of the cluster.", static_cast<double>(parts.member->cluster.shards().size()));
   page.gauge("asterism_nodes_up", "Nodes that this one finds up, itself included.",
              static_cast<double>(std::ranges::count_if(parts.member->cluster.nodes(), [&](const auto& entry) {
-               return parts.member->liveness.up(entry.first);
+               return parts.member->liveness.answers(entry.first);
              })));
   page.histogram("asterism_loop_lag_seconds", "How late the event loop runs what is due.", parts.loop_lag);
   if (parts.tuning.environment != nullptr) {
@@ -55,6 +63,12 @@ void Node::report(MetricsPage& page) const {
                  parts.tuning.environment->processor_time());
     if (auto bytes = parts.tuning.environment->resident_bytes())
       page.gauge("asterism_resident_memory_bytes", "Physical memory of the process.", static_cast<double>(*bytes));
+    const NodeEnvironment::OpenFiles files = parts.tuning.environment->open_files();
+    page.gauge("asterism_open_files", "Files and sockets that the process has open.", static_cast<double>(files.count));
+    page.gauge("asterism_open_files_limit", "How many it may have.", static_cast<double>(files.limit));
+    if (const auto expiry = parts.tuning.environment->certificate_expiry())
+      page.gauge("asterism_certificate_expiry_timestamp_seconds", "When the node's certificate expires, in Unix time.",
+                 static_cast<double>(expiry->us) / 1e6);
     page.gauge("asterism_memory_allowance_ratio", "The part of their sizes that caches and buffers may use.",
                static_cast<double>(memory_allowance) / whole_memory_allowance);
     page.gauge("asterism_large_requests_waiting", "Large requests that wait for their turn.",
@@ -92,6 +106,7 @@ std::string Node::status_json() {
                         {"majority", health().metadata_has_majority()},
                         {"applied", parts.member->metadata.applied_index()}};
   boost::json::array nodes;
+  const std::map<NodeId, NodeVerdict> sick = verdict_watch().sick_nodes();
   for (const auto& [id, node] : parts.member->cluster.nodes()) {
     nodes.push_back({{"name", node.name},
                      {"id", id.value},
@@ -100,7 +115,9 @@ std::string Node::status_json() {
                      {"advertised", advertised_object(node)},
                      {"datacenter", node.place.datacenter},
                      {"rack", node.place.rack},
-                     {"up", parts.member->liveness.up(id)}});
+                     {"up", parts.member->liveness.answers(id)}});
+    if (verdict_watch().links().links().contains(id)) nodes.back().get_object()["up_for_others"] = true;
+    if (sick.contains(id) && sick.at(id).steps_aside()) nodes.back().get_object()["steps_aside"] = true;
     if (node.place.machine) nodes.back().get_object()["machine"] = node.place.machine.value;
   }
   status["nodes"] = std::move(nodes);

@@ -40,6 +40,7 @@ def test_a_lost_majority_is_a_warning(page, shop):
     wait_until(lambda: all_up(page), 20, "three nodes up")
     try:
         shop.freeze(1)
+        wait_until(lambda: page.text(".warnings") == "n2 is down", 20, "the page to name the node at its top")
         shop.freeze(2)
         wait_until(lambda: "tables: no majority for keyspace shop: n2, n3 are down" in page.text(".warnings"), 20, "a warning")
     finally:

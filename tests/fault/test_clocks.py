@@ -78,6 +78,8 @@ def test_a_wrong_clock_of_one_node_loses_nothing(tmp_path, monkeypatch, ahead_s)
         assert "s " + ("ahead of" if ahead_s > 0 else "behind") + " the cluster's time" in cluster.log(misled)
         warning = f"the clock of n{misled + 1} is 365 d " + ("ahead of" if ahead_s > 0 else "behind")
         assert warning in command("status", "--data", cluster.data).stdout
+        sick = f"n{misled + 1} is sick and has stepped aside: its clock is wrong"
+        wait_until(lambda: sick in command("status", "--data", cluster.data).stdout, 20, "status to name the node")
 
         clock.set(0)
         wait_until(lambda: keys.primary(cluster) == misled, 30, "the node to lead again")

@@ -59,6 +59,8 @@ def test_a_full_disk_refuses_writes_and_serves_reads(small_disk):
             if len(refused) > 5:
                 break
         wait_until(lambda: phases(cluster) == ["full"] * 3, 20, "all nodes to say that their disk is full")
+        pages = [f"http://{node['address']}:{node['http']}/healthz" for node in cluster.nodes]
+        wait_until(lambda: all(requests.get(page, timeout=5).ok for page in pages), 20, "no node to step aside")
         for k in acknowledged:
             assert session.execute(select, (k,)).one().v.startswith(f"{k} ")
         assert not write(5000)

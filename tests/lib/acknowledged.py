@@ -92,7 +92,8 @@ class Sqs(Service):
         self.queues[node].send_message(MessageBody=str(number))
 
     def read(self):
-        batches = iter(lambda: self.queues[0].receive_message(MaxNumberOfMessages=10).get("Messages"), None)
+        queue = aws.Queue(aws.client("sqs", self.cluster, 0), "sent", VisibilityTimeout=600)
+        batches = iter(lambda: queue.receive_message(MaxNumberOfMessages=10).get("Messages"), None)
         return [int(message["Body"]) for batch in batches for message in batch]
 
 
@@ -239,7 +240,8 @@ ALL = [Tables, Log, Amqp, Sqs, Redis, ZooKeeper, Streams, Files, Jobs, Swarms, C
 class Writers:
     """One thread for each service, while the block lasts. A write that fails is not repeated."""
 
-    def __init__(self, cluster):
+    def __init__(self, cluster, nodes=(0, 1, 2)):
+        self.nodes = nodes
         self.services = [kind(cluster) for kind in ALL]
         self.acknowledged = {service: [] for service in self.services}
         self.errors = {service: None for service in self.services}
@@ -259,7 +261,7 @@ class Writers:
     def work(self, service):
         for number in itertools.count():
             try:
-                service.write(number % 3, number)
+                service.write(self.nodes[number % len(self.nodes)], number)
                 self.acknowledged[service].append(number)
             except Exception as error:
                 self.errors[service] = error
@@ -272,7 +274,7 @@ class Writers:
 
         def stalled():
             return {type(service).__name__: self.errors[service] for service, numbers in self.acknowledged.items()
-                    if len({number % 3 for number in numbers[before[service]:]}) < 3}
+                    if len({number % len(self.nodes) for number in numbers[before[service]:]}) < len(self.nodes)}
 
         with contextlib.suppress(AssertionError):
             wait_until(lambda: not stalled(), 120, "writes", every=0.2)

@@ -30,11 +30,16 @@ constexpr Duration retry_after_failure = 1s;
 class ProcessEnvironment final : public NodeEnvironment {
  public:
   ProcessEnvironment(RealCore& core, const NodeConfig& config, std::string socket)
-      : core_(core), config_(config), socket_(std::move(socket)) {}
+      : core_(core), config_(config), socket_(std::move(socket)) {
+    if (config.tls.enabled())
+      expiry_ = asterism::certificate_expiry(read_file(tls_file(config, config.tls.certificate)).value_or(""));
+  }
 
   std::string version() const override { return asterism::version(); }
   std::optional<uint64_t> resident_bytes() const override { return asterism::resident_bytes(self_); }
   Duration processor_time() const override { return asterism::processor_time(); }
+  OpenFiles open_files() const override { return {.count = count_open_files(), .limit = open_files_limit()}; }
+  std::optional<WallTime> certificate_expiry() const override { return expiry_; }
   bool is_supervised() const override { return !socket_.empty(); }
   Task<Result<std::string>> ask_supervisor(std::string question) override {
     // Starting a node takes longest.
@@ -59,6 +64,7 @@ class ProcessEnvironment final : public NodeEnvironment {
   std::string socket_;
   std::string secret_ = to_hex(secret_bytes(32));
   ProcessName self_ = current_process();
+  std::optional<WallTime> expiry_;
 };
 
 /// Whether other nodes could have joined it: from other machines, or in the cluster's folder.

@@ -57,7 +57,9 @@ void add_settings(CLI::App& app, Chosen& chosen) {
       "clock_tolerance_seconds: a node whose clock differs from the majority's by more uses their time (30).\n"
       "move_mib_per_second: of rows, in MiB, that each node fetches and sends at most to catch up with the shards "
       "that\n"
-      "move to it (64). It holds at once, also for a change that is under way.");
+      "move to it (64). It holds at once, also for a change that is under way.\n"
+      "names_in_metrics: on where metrics may name queues and consumer groups although clients must log in (off).\n"
+      "step_aside: on, or off where a node with a sick disk or a broken link shall only be reported.");
   when_chosen(*settings, chosen, [options] { return run_settings(*options); });
 }
 

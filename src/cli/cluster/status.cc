@@ -6,6 +6,7 @@
 #include "cli/cluster/members.h"
 #include "cli/cluster/packaged_service.h"
 #include "cli/cluster/service_table.h"
+#include "cli/cluster/status_check.h"
 #include "engine/ports/loopback.h"
 #include "engine/runtime/real/files.h"
 #include "front/command/ask_nodes.h"
@@ -65,7 +66,7 @@ boost::json::object node_object(const NodeAnswer& answer, const std::vector<Node
   node["phase"] = text_member(*answer.status, "state");
   for (const char* name : {"uptime_s", "memory_bytes"})
     if (const boost::json::value* value = answer.status->if_contains(name)) node[name] = *value;
-  for (const char* name : {"store_bytes", "work_s", "version", "traffic", "services"})
+  for (const char* name : {"store_bytes", "free_bytes", "sick", "work_s", "version", "traffic", "services"})
     if (const boost::json::value* value = find_member(*answer.status, fmt::format("load.{}", name)))
       node[name] = *value;
   return node;
@@ -114,6 +115,13 @@ std::string age(std::optional<double> seconds) {
 
 std::string memory(std::optional<uint64_t> bytes) { return bytes ? fmt::format("{} MiB", *bytes >> 20) : "-"; }
 
+std::string free_disk(const NodeAnswer& answer) {
+  const boost::json::value* free = answer.status ? find_member(*answer.status, "load.free_bytes") : nullptr;
+  if (free == nullptr || !free->is_int64()) return "-";
+  const int64_t mib = free->get_int64() >> 20;
+  return mib < 10 << 10 ? fmt::format("{} MiB", mib) : fmt::format("{} GiB", mib >> 10);
+}
+
 int64_t level_at(const boost::json::object& status, std::string_view which) {
   const boost::json::value* level = find_member(status, fmt::format("feature_level.{}", which));
   return level && level->is_int64() ? level->get_int64() : 1;
@@ -132,8 +140,8 @@ void print_nodes(const std::vector<NodeAnswer>& answers) {
   // Racks are shown only if there are several.
   const bool racks = std::ranges::any_of(
       answers, [&](const NodeAnswer& answer) { return answer.config.place != answers.front().config.place; });
-  std::vector<std::vector<std::string>> rows{
-      {"node", "state", racks ? "place" : "datacenter", "CQL", "HTTP", "process", "up for", "memory", "version"}};
+  std::vector<std::vector<std::string>> rows{{"node", "state", racks ? "place" : "datacenter", "CQL", "HTTP", "process",
+                                              "up for", "memory", "disk free", "version"}};
   const bool has_cores = std::ranges::any_of(answers, [](const NodeAnswer& answer) { return !answer.further.empty(); });
   if (has_cores) rows.back().insert(rows.back().end() - 1, "cores");
   for (const NodeAnswer& answer : answers) {
@@ -143,7 +151,8 @@ void print_nodes(const std::vector<NodeAnswer>& answers) {
     rows.push_back({config.name, phase == "rebuilding" ? phase : state_word(answer, answers),
                     config.place.datacenter + (racks ? "/" + config.place.rack : ""), config.cql().to_string(),
                     http_url(config), answer.process ? std::to_string(answer.process->pid) : "-",
-                    age(number_member(answer, "uptime_s")), memory(resident(answer)), version.empty() ? "-" : version});
+                    age(number_member(answer, "uptime_s")), memory(resident(answer)), free_disk(answer),
+                    version.empty() ? "-" : version});
     if (has_cores) rows.back().insert(rows.back().end() - 1, std::to_string(answer.further.size() + 1));
   }
   constexpr size_t state_column = 1;
@@ -286,10 +295,16 @@ void add_own_warnings(const std::vector<NodeAnswer>& answers, Duration asking, b
   problems["warnings"] = std::move(warnings);
 }
 
-int run_status(const std::string& data, bool json) {
+struct StatusOptions {
+  std::string data = default_data_folder;
+  bool json = false, checks = false;
+};
+
+int run_status(const StatusOptions& options) {
   RealCore core;
   const Instant begun = core.clock().now();
-  auto answers = ask_status(data);
+  auto answers = ask_status(options.data);
+  if (!answers && options.checks) return print_critical_check(answers.error().message);
   if (!answers) {
     print_error(answers.error().message);
     return 1;
@@ -304,7 +319,8 @@ int run_status(const std::string& data, bool json) {
   add_own_warnings(*answers, core.clock().now() - begun, problems);
   const std::vector<ServiceRow> services = service_rows(*answers, holdings);
   const std::vector<NodeAnswer> machines = by_machine(*answers);
-  if (json) {
+  if (options.checks) return print_check(machines, problems, asked.has_value());
+  if (options.json) {
     print_json(machines, services, problems);
   } else {
     print_table(machines);
@@ -321,16 +337,14 @@ int run_status(const std::string& data, bool json) {
 }  // namespace
 
 void add_status(CLI::App& app, Chosen& chosen) {
-  struct Options {
-    std::string data = default_data_folder;
-    bool json = false;
-  };
-  auto options = std::make_shared<Options>();
+  auto options = std::make_shared<StatusOptions>();
   CLI::App* status =
       app.add_subcommand("status", "Show the nodes, services and shards of a cluster; exit 1 if data is lost");
   add_data_option(*status, options->data);
-  status->add_flag("--json", options->json, "Print one line of JSON");
-  status->callback([options, &chosen] { chosen = [options] { return run_status(options->data, options->json); }; });
+  CLI::Option* json = status->add_flag("--json", options->json, "Print one line of JSON");
+  status->add_flag("--check", options->checks, "Print one line; exit 1 for a warning, 2 if data is lost or not served")
+      ->excludes(json);
+  status->callback([options, &chosen] { chosen = [options] { return run_status(*options); }; });
 }
 
 }  // namespace asterism

@@ -236,6 +236,8 @@ class ClusterState final : public MetadataSection {
                                               const std::vector<std::vector<NodeId>>& replicas, uint64_t index);
   /// See GroupMap::reassign. Only after check_assignment() and check_may_reassign().
   void reassign_group(ShardId id, std::vector<NodeId> replicas);
+  /// See GroupMap::raise_copies. Only after check_may_reassign().
+  void raise_group_copies(const std::set<std::string>& scopes, uint32_t copies);
   void drop_groups(const std::string& scope);
   /// Begins a change in which these nodes leave as dead ones, whatever data goes with them and however few replicas
   /// are left. It takes the place of the change under way, of which only the joins of living nodes go on. `index` is

@@ -1,5 +1,5 @@
 // Planted bugs that only an emergency shows: a lost or damaged disk, or a death during a change of members. And those
-// of datacenters, of large clusters and of a GroupSet.
+// of datacenters, of large clusters, of sick nodes and of a GroupSet.
 #pragma once
 
 #include "engine/group/defects.h"
@@ -36,6 +36,15 @@ inline constexpr Defect keep_suspicions{"keep_suspicions"};
 inline constexpr Defect fetch_from_dead_parent{"fetch_from_dead_parent"};
 
 inline constexpr Defect of_large_clusters[] = {keep_suspicions, fetch_from_dead_parent};
+
+/// A node does not time its syncs, and so leads on with a disk that hangs.
+inline constexpr Defect ignore_slow_disk{"ignore_slow_disk"};
+/// Both ends of a broken link step aside.
+inline constexpr Defect both_ends_yield{"both_ends_yield"};
+/// A sick node steps aside although no healthy majority can take over.
+inline constexpr Defect step_aside_without_cover{"step_aside_without_cover"};
+
+inline constexpr Defect of_sickness[] = {ignore_slow_disk, both_ends_yield, step_aside_without_cover};
 
 /// A node uses its machine's wall clock without comparing it.
 inline constexpr Defect trust_own_clock{"trust_own_clock"};

@@ -293,6 +293,19 @@ void GroupMap::reassign(ShardId id, std::vector<NodeId> replicas) {
   ++group.epoch.value;
 }
 
+void GroupMap::raise_copies(const std::set<std::string>& scopes, uint32_t copies, const Members& members) {
+  ReplicaPlacer placer(members, load(members), newest_feature_level);
+  for (auto& [id, group] : groups_) {
+    if (!scopes.contains(group.scope) || group.copies >= copies) continue;
+    group.copies = copies;
+    std::vector<NodeId> wanted = group.wanted();
+    placer.fill(wanted, copies);
+    if (wanted == group.wanted()) continue;  // there is no further machine yet
+    group.target = std::move(wanted);
+    ++group.epoch.value;
+  }
+}
+
 void GroupMap::place(const GroupPlacement& placement) {
   const auto it = groups_.find(placement.id);
   if (it == groups_.end()) return;

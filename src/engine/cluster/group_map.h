@@ -3,6 +3,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -76,6 +77,9 @@ class GroupMap {
   void spread(const Members& members);
   /// Has the group move to these replicas, whose number is its `copies` once it has arrived. None: cancels that.
   void reassign(ShardId id, std::vector<NodeId> replicas);
+  /// The groups of the scopes want at least so many replicas from now on, and those that lack some begin to move. Lists
+  /// that an operator has chosen keep their nodes.
+  void raise_copies(const std::set<std::string>& scopes, uint32_t copies, const Members& members);
   /// For balance: the group gets another leader at once, or moves. Nothing happens to one that is assigned or moves.
   void place(const GroupPlacement& placement);
   /// The group's voters are its target. Nothing happens where it has moved on since that epoch.

@@ -43,6 +43,24 @@ void move_all(GroupMap& map) {
   EXPECT_EQ(map.moving(), 0u);
 }
 
+TEST(GroupMap, RaisedCopiesAreAddedNowOrAsMachinesJoin) {
+  GroupMap map;
+  create(map, 4, members({1, 2}), 1);
+  const auto before = map.all();
+  map.raise_copies({"topic/b"}, 3, members({1, 2}));
+  EXPECT_EQ(map.moving(), 0u);
+  map.raise_copies({"topic/a"}, 3, members({1, 2}));
+  move_all(map);
+  for (const auto& [id, group] : map.all()) {
+    EXPECT_EQ(group.replicas.size(), 2u);
+    EXPECT_EQ(group.replicas.front(), before.at(id).replicas.front());
+  }
+  map.raise_copies({"topic/a"}, 1, members({1, 2}));
+  map.aim(members({1, 2, 3}), {NodeId{3}});
+  move_all(map);
+  for (const auto& [id, group] : map.all()) EXPECT_EQ(group.replicas.size(), 3u);
+}
+
 TEST(GroupMap, SpreadsReplicasAndLeadersEvenly) {
   GroupMap map;
   create(map, 100, members({1, 2, 3, 4, 5}));

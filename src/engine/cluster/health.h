@@ -30,6 +30,8 @@ class Health {
       : member_(member), cluster_(member.cluster), names_(std::move(names)) {}
 
   ScopeName name_of(const std::string& scope) const;
+  /// The names of ten of the scopes, and the number of the others.
+  std::string list(const std::set<std::string>& scopes) const;
   bool metadata_has_majority() const;
   /// One for the metadata and for each service that has data without a majority of replicas up.
   std::vector<Problem> lost_majorities() const;
@@ -49,7 +51,6 @@ class Health {
   std::string are_down(const std::set<NodeId>& nodes) const;
   std::vector<NodeId> missed_by(const Shard& shard, const MemberChange& change) const;
   std::string way_out(const MemberChange& change, const std::set<NodeId>& needed) const;
-  std::string list(const std::set<std::string>& scopes) const;
 
   const Member& member_;
   const ClusterState& cluster_;

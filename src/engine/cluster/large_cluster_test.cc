@@ -184,15 +184,19 @@ TEST_F(LargeCluster, BothSidesOfAPartitionKnowItAndItsEndDisturbsNobody) {
   }
 }
 
-TEST_F(LargeCluster, OneBrokenLinkConcernsItsTwoEndsOnly) {
+TEST_F(LargeCluster, OneEndOfABrokenLinkStepsAsideAndNoOtherNode) {
   NodeId neighbour{1};
   for (NodeId other{2}; other.value < size; ++other.value)
     if (ring_distance(0, NodeId{size}, other) < ring_distance(0, NodeId{size}, neighbour)) neighbour = other;
   simulation.network().partition({size - 1}, {neighbour.value - 1});
   simulation.run_for(20s);
   EXPECT_FALSE(node(size - 1).liveness.up(neighbour));
-  EXPECT_TRUE(all([&](Node& each) { return each.all_up() || each.id == neighbour || each.id.value == size; }));
-  EXPECT_LE(suspicions.size(), 2u);
+  const NodeId aside{size};
+  EXPECT_TRUE(all([&](Node& each) { return each.id == aside || !each.liveness.up(aside); }));
+  EXPECT_TRUE(all([&](Node& each) { return each.id == neighbour || each.liveness.answers(aside); }));
+  // Each of the others has given up that end once, and that end its neighbour.
+  EXPECT_EQ(std::ranges::count(suspicions, aside, &Suspicions::value_type::second), size - 1);
+  EXPECT_EQ(suspicions.size(), size);
 }
 
 TEST_F(LargeCluster, AFewThatStartAloneFindOneAnother) {

@@ -13,6 +13,7 @@ namespace asterism {
 constexpr Duration congestion_lasts = 10s;
 /// In a row, so that a node that is always late still finds a dead one.
 constexpr int excused_stalls_max = 4;
+constexpr int groups_bits = 2;
 
 Liveness::Liveness(NodeId self, Executor& executor, Rpc& rpc, Log log, Defects defects)
     : self_(self),
@@ -28,14 +29,14 @@ Liveness::Liveness(NodeId self, Executor& executor, Rpc& rpc, Log log, Defects d
              [this](RpcRequest request) -> Task<Result<Bytes>> { co_return answer_gossip(request); });
   rpc.on_sign([this](NodeId node, bool alive) {
     if (node == self_) gossip_->congested_until = executor_.now() + congestion_lasts;
-    if (gossip_->is_used && alive != up(node)) gossip_->doubts.insert(node);
+    if (gossip_->is_used && alive != answers(node)) gossip_->doubts.insert(node);
   });
 }
 
 Liveness::~Liveness() { rpc_.on_sign({}); }
 
-// A ping is the caller's feature level (varint) and its Groups (u8), as far as its version knew of them. The answer is
-// empty but for those that are no members any more.
+// A ping is the caller's feature level (varint) and its condition (u8), as far as its version knew of them. The answer
+// is empty but for those that are no members any more. A condition is Groups in two bits, and above them the verdict.
 
 Result<Bytes> Liveness::answer_ping(const RpcRequest& request) {
   ByteReader in(request.payload);
@@ -43,7 +44,7 @@ Result<Bytes> Liveness::answer_ping(const RpcRequest& request) {
   peer.has_called = true;
   const uint64_t level = request.payload.empty() ? first_feature_level : in.varint();
   if (!in.failed()) peer.level = static_cast<FeatureLevel>(std::min<uint64_t>(level, UINT32_MAX));
-  note_groups(request.from, in.at_end() ? Groups::running : static_cast<Groups>(in.u8()));
+  note_condition(request.from, in.at_end() ? 0 : in.u8());
   return is_gone_ && is_gone_(request.from) ? Bytes("gone") : Bytes();
 }
 
@@ -51,15 +52,40 @@ Task<Status> Liveness::ping(NodeId node) {
   Bytes request;
   ByteWriter out(request);
   out.varint(own_level_);
-  out.u8(static_cast<uint8_t>(groups_of(self_)));
+  out.u8(own_condition());
   CO_TRY(const Bytes answer, co_await rpc_.call(node, rpc_method::ping, std::move(request),
                                                 executor_.now() + ping_timeout, RpcPriority::heartbeat));
   if (!answer.empty() && told_gone_) told_gone_();
   co_return Status();
 }
 
-void Liveness::note_groups(NodeId node, Groups groups) {
-  if (std::exchange(peers_[node].groups, groups) != groups && on_groups_change_) on_groups_change_(node);
+uint8_t Liveness::own_condition() const {
+  return static_cast<uint8_t>(groups_of(self_)) | own_verdict_.encode() << groups_bits;
+}
+
+void Liveness::note_condition(NodeId node, uint8_t condition) {
+  Peer& peer = peers_[node];
+  const auto groups = static_cast<Groups>(condition & ((1 << groups_bits) - 1));
+  if (std::exchange(peer.groups, groups) != groups && on_groups_change_) on_groups_change_(node);
+
+  const NodeVerdict verdict = NodeVerdict::decode(condition >> groups_bits);
+  if (verdict.is_well())
+    unwell_.erase(node);
+  else
+    unwell_[node] = verdict;
+  const bool is_absent = verdict.standing == Standing::absent;
+  if (std::exchange(peer.is_absent, is_absent) == is_absent || !peer.answers) return;
+  if (is_absent)
+    log_.info("node {} counts as down: {}", node, describe(verdict.ailment));
+  else
+    log_.info("node {} is up", node);
+  for (auto& listener : listeners_) listener(node, !is_absent);
+}
+
+NodeVerdict Liveness::verdict_of(NodeId node) const {
+  if (node == self_) return own_verdict_;
+  const auto known = unwell_.find(node);
+  return known != unwell_.end() && answers(node) ? known->second : NodeVerdict();
 }
 
 void Liveness::watch(NodeId node) {
@@ -75,6 +101,7 @@ void Liveness::watch(NodeId node) {
 void Liveness::forget(NodeId node) {
   pinged_.erase(node);
   peers_.erase(node);
+  unwell_.erase(node);
   detector_.forget(node);
   gossip_->rumours.forget(node);
   gossip_->suspects.erase(node);
@@ -105,7 +132,7 @@ std::vector<NodeId> Liveness::callers() const {
 
 std::optional<FeatureLevel> Liveness::level_of(NodeId node) const {
   if (node == self_) return own_level_;
-  if (!up(node)) return std::nullopt;
+  if (!answers(node)) return std::nullopt;
   const Rumour* rumour = gossip_->is_used ? gossip_->rumours.find(node) : nullptr;
   return rumour != nullptr && !rumour->down ? rumour->level : peers_.at(node).level;
 }
@@ -113,7 +140,13 @@ std::optional<FeatureLevel> Liveness::level_of(NodeId node) const {
 bool Liveness::up(NodeId node) const {
   if (node == self_) return true;
   const auto peer = peers_.find(node);
-  return peer != peers_.end() && peer->second.up;
+  return peer != peers_.end() && peer->second.answers && !peer->second.is_absent;
+}
+
+bool Liveness::answers(NodeId node) const {
+  if (node == self_) return true;
+  const auto peer = peers_.find(node);
+  return peer != peers_.end() && peer->second.answers;
 }
 
 bool Liveness::awaits_first_ping() const {
@@ -129,10 +162,10 @@ void Liveness::judge(NodeId node) {
   const bool by_rumour = pinged == pinged_.end() || (pinged->second->is_new && gossip_->is_used);
   const Instant now = executor_.now();
   // A suspicion would end the connection that carries the data, so only the longest silence counts meanwhile.
-  const bool is_excused = peer.up && now < gossip_->congested_until && std::isfinite(detector_.phi(node, now));
+  const bool is_excused = peer.answers && now < gossip_->congested_until && std::isfinite(detector_.phi(node, now));
   const bool up = peer.watched && (by_rumour ? peer.said_up : is_excused || detector_.alive(node, now));
-  if (up == peer.up) return;
-  peer.up = up;
+  if (up == peer.answers) return;
+  peer.answers = up;
   gossip_->must_choose = true;
   // The detector goes on from what rumours have said: a first ping gets the usual time, and its failure revives nobody.
   if (by_rumour && pinged != pinged_.end()) up ? detector_.heard(node, executor_.now()) : detector_.refused(node);
@@ -140,6 +173,7 @@ void Liveness::judge(NodeId node) {
   if (!up) peer.level.reset();
   // Calls in flight to a node that fell silent would wait for TCP's timeout, also after it is back.
   if (!up) rpc_.reset(node);
+  if (peer.is_absent) return;  // the listeners take it for down either way
   // Every start would list all nodes.
   if (up && by_rumour)
     log_.debug("node {} is up", node);
@@ -168,7 +202,7 @@ void Liveness::begin_pings(NodeId node) {
   if (!is_added) return;
   Pinged& pinged = *(entry->second = std::make_unique<Pinged>(executor_));
   pinged.is_unknown = gossip_->rumours.find(node) == nullptr;
-  if (up(node)) detector_.heard(node, executor_.now());
+  if (answers(node)) detector_.heard(node, executor_.now());
   pinged.tasks.spawn(ping_loop(node, pinged));
 }
 
@@ -179,9 +213,9 @@ Task<void> Liveness::ping_loop(NodeId node, Pinged& pinged) {
     if (answered) {
       pinged.silent_pings = 0;
       // The time that a connection took, or a suspected silence, would count as rhythm and delay the next verdict.
-      if (gossip_->is_used && (pinged.is_new || !up(node))) detector_.refused(node);
+      if (gossip_->is_used && (pinged.is_new || !answers(node))) detector_.refused(node);
       // Pings that hurry with news are no samples of the rhythm.
-      if (pinged.is_new || !up(node) || executor_.now() - pinged.heard_at >= ping_every / 2) {
+      if (pinged.is_new || !answers(node) || executor_.now() - pinged.heard_at >= ping_every / 2) {
         pinged.heard_at = executor_.now();
         detector_.heard(node, executor_.now());
       }
@@ -194,7 +228,7 @@ Task<void> Liveness::ping_loop(NodeId node, Pinged& pinged) {
     pinged.is_new = false;
     if (!was_silent) judge(node);
     const bool has_news = gossip_->is_used && answered && pinged.sent < gossip_->rumours.latest();
-    pinged.ping_at(executor_.now() + (has_news ? Gossip::spread_after : up(node) ? ping_every : ping_down_every));
+    pinged.ping_at(executor_.now() + (has_news ? Gossip::spread_after : answers(node) ? ping_every : ping_down_every));
     co_await pinged.due.wait();
     pinged.next_ping.reset();
   }

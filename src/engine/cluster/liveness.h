@@ -10,6 +10,7 @@
 #include "engine/base/defects.h"
 #include "engine/cluster/failure_detector.h"
 #include "engine/cluster/feature_level.h"
+#include "engine/cluster/node_verdict.h"
 #include "engine/cluster/rpc.h"
 
 namespace asterism {
@@ -37,6 +38,12 @@ class Liveness {
   Groups groups_of(NodeId node) const;
   /// Called when another node tells something else than before.
   void on_groups_change(std::function<void(NodeId)> listener) { on_groups_change_ = std::move(listener); }
+  /// This node's verdict, which its pings carry from now on.
+  void announce(NodeVerdict verdict) { own_verdict_ = verdict; }
+  /// What the node has announced; `well` if it does not answer.
+  NodeVerdict verdict_of(NodeId node) const;
+  /// The other nodes whose latest verdict was not `well`, also those that no longer answer.
+  const std::map<NodeId, NodeVerdict>& unwell() const { return unwell_; }
   /// The nodes that have pinged this one, watched or not.
   std::vector<NodeId> callers() const;
 
@@ -49,8 +56,9 @@ class Liveness {
   bool hears_gossip() const;
   /// How many nodes are pinged now.
   size_t pinged() const { return pinged_.size(); }
-  /// Oneself is always up.
+  /// Whether the node answers, and has not asked to be treated as down (Standing::absent). Oneself is always up.
   bool up(NodeId node) const;
+  bool answers(NodeId node) const;
   /// Whether a watched node counts as down only because its first ping is under way, for ping_timeout at most.
   bool awaits_first_ping() const;
   /// Nodes of which `is_gone` says so are told that they are no members any more; `told` is called where this node is.
@@ -63,8 +71,9 @@ class Liveness {
 
  private:
   struct Peer {
-    bool watched = false, up = false, has_called = false;
-    bool said_up = false;  // by rumours
+    bool watched = false, answers = false, has_called = false;
+    bool is_absent = false;  // by its latest verdict
+    bool said_up = false;    // by rumours
     Groups groups = Groups::running;
     std::optional<FeatureLevel> level;
   };
@@ -77,7 +86,8 @@ class Liveness {
   Result<Bytes> answer_ping(const RpcRequest& request);
   Task<void> judge_loop();
   void judge(NodeId node);
-  void note_groups(NodeId node, Groups groups);
+  uint8_t own_condition() const;
+  void note_condition(NodeId node, uint8_t condition);
 
   // liveness_gossip.cc
   Task<Status> exchange_rumours(NodeId node, Pinged& pinged);
@@ -102,6 +112,8 @@ class Liveness {
   std::unique_ptr<Gossip> gossip_;
   std::map<NodeId, std::unique_ptr<Pinged>> pinged_;
   FeatureLevel own_level_ = first_feature_level;
+  NodeVerdict own_verdict_;
+  std::map<NodeId, NodeVerdict> unwell_;
   std::function<Groups()> own_groups_;
   std::function<void(NodeId)> on_groups_change_;
   std::vector<std::function<void(NodeId, bool)>> listeners_;

@@ -27,7 +27,7 @@ Task<Status> Liveness::exchange_rumours(NodeId node, Pinged& pinged) {
   out.varint(pinged.life);
   out.varint(pinged.received);
   // What a node that is down has missed may be much, and it is pinged often.
-  const uint64_t sending = up(node) ? gossip_->rumours.latest() : pinged.sent;
+  const uint64_t sending = answers(node) ? gossip_->rumours.latest() : pinged.sent;
   if (sending > pinged.sent) gossip_->rumours.write_since(pinged.sent, out);
   CO_TRY(const Bytes answer, co_await rpc_.call(node, rpc_method::gossip, std::move(request),
                                                 executor_.now() + ping_timeout, RpcPriority::heartbeat));
@@ -44,7 +44,7 @@ Task<Status> Liveness::exchange_rumours(NodeId node, Pinged& pinged) {
 Result<Bytes> Liveness::answer_gossip(const RpcRequest& request) {
   peers_[request.from].has_called = true;
   gossip_->called_at = executor_.now();
-  if (gossip_->is_used && !up(request.from)) gossip_->doubts.insert(request.from);
+  if (gossip_->is_used && !answers(request.from)) gossip_->doubts.insert(request.from);
   refresh_own_rumour();
   ByteReader in(request.payload);
   const uint64_t life = in.varint(), received = in.varint();
@@ -69,7 +69,7 @@ void Liveness::refresh_own_rumour(uint64_t above) {
   Rumour own{.node = self_,
              .version = known != nullptr ? known->version : gossip_->life / 1000,
              .level = own_level_,
-             .groups = static_cast<uint8_t>(groups_of(self_))};
+             .condition = own_condition()};
   if (known != nullptr && own == *known && own.version > above) return;
   own.version = std::max(own.version, above) + 1;
   gossip_->rumours.take(own);
@@ -88,7 +88,7 @@ Status Liveness::hear_rumours(ByteReader& in) {
     }
     if (!rumour.node || (is_gone_ && is_gone_(rumour.node)) || !gossip_->rumours.take(rumour)) continue;
     if (!rumour.down) {
-      note_groups(rumour.node, static_cast<Groups>(rumour.groups));
+      note_condition(rumour.node, rumour.condition);
       believe(rumour.node, true);
       // It may have lost power and started again unnoticed. A ping finds the dead connection before a request does.
       if (gossip_->is_used && rpc_.connected(rumour.node)) gossip_->doubts.insert(rumour.node);
@@ -109,7 +109,7 @@ void Liveness::spread_soon() {
   if (!gossip_->is_used) return;
   const Instant soon = executor_.now() + Gossip::spread_after;
   for (const auto& [node, pinged] : pinged_)
-    if (up(node) && pinged->next_ping > soon) pinged->ping_at(soon);
+    if (answers(node) && pinged->next_ping > soon) pinged->ping_at(soon);
 }
 
 void Liveness::tend_gossip() {
@@ -122,7 +122,7 @@ void Liveness::tend_gossip() {
   // Others than neighbours are pinged as long as rumours say something else of them.
   std::erase_if(pinged_, [this](const auto& entry) {
     const Peer& peer = peers_.at(entry.first);
-    const bool is_settled = !entry.second->is_new && peer.up == peer.said_up;
+    const bool is_settled = !entry.second->is_new && peer.answers == peer.said_up;
     if (!is_settled || gossip_->neighbours.contains(entry.first)) return false;
     detector_.forget(entry.first);
     gossip_->doubts.erase(entry.first);
@@ -142,11 +142,11 @@ void Liveness::choose_neighbours() {
   for (const auto& [node, peer] : peers_) {
     if (!peer.watched) continue;
     ++watched;
-    ups += peer.up;
+    ups += peer.answers;
     for (size_t ring = 0; ring < neighbour_rings; ++ring) {
       const Nearest candidate{.distance = ring_distance(ring, self_, node), .node = node};
       if (candidate.distance < nearest[2 * ring].distance) nearest[2 * ring] = candidate;
-      if (peer.up && candidate.distance < nearest[2 * ring + 1].distance) nearest[2 * ring + 1] = candidate;
+      if (peer.answers && candidate.distance < nearest[2 * ring + 1].distance) nearest[2 * ring + 1] = candidate;
     }
   }
   gossip_->most_are_down = 2 * ups < watched;
@@ -158,7 +158,7 @@ void Liveness::choose_neighbours() {
 
 /// A node that only this one cannot reach objects each time, so it is accused less and less often.
 void Liveness::accuse(NodeId node, Pinged& pinged) {
-  if (up(node) || defects_.has(defect::keep_suspicions)) {
+  if (answers(node) || defects_.has(defect::keep_suspicions)) {
     pinged.accuse_at = executor_.now();
     pinged.accuse_pause = accuse_again_least;
     return;
@@ -187,14 +187,14 @@ void Liveness::look_further() {
     auto next = peers_.upper_bound(gossip_->swept ? gossip_->swept : self_);
     if (next == peers_.end()) next = peers_.begin();
     gossip_->swept = next->first;
-    if (!next->second.up) gossip_->doubts.insert(next->first);
+    if (!next->second.answers) gossip_->doubts.insert(next->first);
   }
   for (const NodeId node : std::exchange(gossip_->doubts, {})) {
     const auto peer = peers_.find(node);
     if (peer == peers_.end() || !peer->second.watched || pinged_.contains(node)) continue;
     begin_pings(node);
     pinged_.at(node)->is_unknown = false;
-    pinged_.at(node)->accuse_at = peer->second.up ? std::optional(executor_.now()) : std::nullopt;
+    pinged_.at(node)->accuse_at = peer->second.answers ? std::optional(executor_.now()) : std::nullopt;
   }
 }
 

@@ -7,6 +7,7 @@
 #include "engine/cluster/group_repair.h"
 #include "engine/cluster/member_setup.h"
 #include "engine/cluster/rpc_methods.h"
+#include "engine/cluster/verdict_watch.h"
 #include "engine/cluster/voters.h"
 #include "engine/storage/marks.h"
 
@@ -83,6 +84,7 @@ Member::Member(MemberPorts its_ports, MemberSetup setup)
       keeper(options.self, ports.executor, metadata, cluster, host, liveness, options.log.child("groups"),
              options.defects),
       clock_watch_(std::make_unique<ClockWatch>(*this)),
+      verdict_watch_(std::make_unique<VerdictWatch>(*this)),
       founding_(std::make_unique<Founding>(ports.executor, ports.random, rpc, liveness, host, options.log)),
       tasks_(ports.executor) {
   rpc.handle(rpc_method::raft, [this](RpcRequest request) -> Task<Result<Bytes>> {
@@ -120,6 +122,12 @@ Member::Member(MemberPorts its_ports, MemberSetup setup)
 Member::~Member() { stop(); }
 
 bool Member::has_empty_log() const { return !host.was_replayed(metadata_shard); }
+
+bool Member::lacks_disk_room() {
+  constexpr uint64_t compaction_bytes_max = 1 << 30;
+  const uint64_t spare = log_files.reserve().spare_bytes();
+  return spare < compaction_bytes_max && spare <= state_->map().file_bytes();
+}
 
 uint64_t Member::record_bytes_max() const { return setup_->wal.max_record_bytes; }
 
@@ -317,6 +325,7 @@ Task<Status> Member::join(std::function<Status()> may_wait) {
   follow_metadata();
   keeper.start();
   group_repair_->start();
+  verdict_watch_->start();
   // Clients that come at once should find the replicas that are there, and get the cluster's time for their writes.
   const auto knows_peers = [this] { return all_up() && ports.clock.is_trusted(); };
   for (const Instant until = ports.executor.now() + peers_patience; !knows_peers() && ports.executor.now() < until;)
@@ -412,6 +421,7 @@ std::optional<Error> Member::failure() const {
 Task<Status> Member::close() {
   tasks_.cancel();
   clock_watch_->stop();
+  verdict_watch_->stop();
   metadata.stop();
   group_repair_->stop();
   co_return co_await wal_->close();
@@ -420,6 +430,7 @@ Task<Status> Member::close() {
 void Member::stop() {
   tasks_.cancel();
   clock_watch_->stop();
+  verdict_watch_->stop();
   metadata.stop();
   if (group_repair_) group_repair_->stop();
   rpc.stop();

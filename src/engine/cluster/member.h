@@ -13,6 +13,7 @@ namespace asterism {
 class ClockWatch;
 class Founding;
 class GroupRepair;
+class VerdictWatch;
 class WriteAheadLog;
 struct MemberSetup;
 
@@ -104,6 +105,8 @@ class Member {
   /// For a command that creates groups (ClusterState::create_groups). Empty below spread_feature_level.
   std::vector<NodeId> down_for_placement() const;
 
+  /// Whether the disk lacks room beside its reserve for a second copy of the state store, or for 1 GiB.
+  bool lacks_disk_room();
   /// The limit for a record of the write-ahead log.
   uint64_t record_bytes_max() const;
 
@@ -114,6 +117,8 @@ class Member {
   GroupClient& group_client() const { return *group_client_; }
   GroupVerifier& group_verifier() const { return *group_verifier_; }
   GroupRepair& group_repair() const { return *group_repair_; }
+
+  const VerdictWatch& verdict_watch() const { return *verdict_watch_; }
 
   // Destroyed from the end: each part may use those before it.
   const MemberPorts ports;
@@ -161,6 +166,7 @@ class Member {
   std::unique_ptr<GroupVerifier> group_verifier_;
   std::unique_ptr<GroupRepair> group_repair_;
   std::unique_ptr<ClockWatch> clock_watch_;
+  std::unique_ptr<VerdictWatch> verdict_watch_;
   std::unique_ptr<Founding> founding_;
   Event takes_part_;  // its first record is durable
   Seeds seeds_;

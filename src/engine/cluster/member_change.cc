@@ -414,6 +414,10 @@ void ClusterState::reassign_group(ShardId id, std::vector<NodeId> replicas) {
   groups_.reassign(id, std::move(replicas));
 }
 
+void ClusterState::raise_group_copies(const std::set<std::string>& scopes, uint32_t copies) {
+  groups_.raise_copies(scopes, copies, future_members());
+}
+
 void ClusterState::drop_groups(const std::string& scope) {
   groups_.drop(scope);
   finish_if_done();

@@ -22,5 +22,6 @@ inline constexpr RpcMethod metadata_fetch = 14;      // metadata_relay.h, as the
 inline constexpr RpcMethod metadata_barrier = 15;
 inline constexpr RpcMethod metadata_wait_below = 16;
 inline constexpr RpcMethod clock = 17;  // clock_watch.h
+inline constexpr RpcMethod links = 18;  // link_watch.h
 
 }  // namespace asterism::rpc_method

@@ -20,7 +20,7 @@ void Rumours::forget(NodeId node) {
   if (const auto known = by_node_.extract(node)) by_number_.erase(known.mapped().number);
 }
 
-// A rumour: varint node and version, u8 1 if down, varint level, u8 groups.
+// A rumour: varint node and version, u8 1 if down, varint level, u8 condition.
 
 void Rumours::write_since(uint64_t number, ByteWriter& out) const {
   for (auto change = by_number_.upper_bound(number); change != by_number_.end(); ++change) {
@@ -29,7 +29,7 @@ void Rumours::write_since(uint64_t number, ByteWriter& out) const {
     out.varint(rumour.version);
     out.u8(rumour.down ? 1 : 0);
     out.varint(rumour.level);
-    out.u8(rumour.groups);
+    out.u8(rumour.condition);
   }
 }
 
@@ -40,7 +40,7 @@ Result<std::vector<Rumour>> Rumours::read(ByteReader& in) {
                        .version = in.varint(),
                        .down = in.u8() != 0,
                        .level = static_cast<FeatureLevel>(in.varint()),
-                       .groups = in.u8()});
+                       .condition = in.u8()});
   if (in.failed()) return fail(ErrorCode::corrupt, "malformed rumours");
   return rumours;
 }

@@ -18,7 +18,7 @@ struct Rumour {
   uint64_t version = 0;
   bool down = false;
   FeatureLevel level = 0;
-  uint8_t groups = 0;  // Liveness::Groups
+  uint8_t condition = 0;  // as in a ping: liveness.cc
 
   bool operator==(const Rumour&) const = default;
   bool outranks(const Rumour& other) const { return std::pair(version, down) > std::pair(other.version, other.down); }

@@ -19,6 +19,10 @@ struct ClusterSettings {
   bool balancer = true;
   /// A machine's clock that differs from the majority's by more is not used (clock_watch.h).
   uint32_t clock_tolerance_seconds = 30;
+  /// A sick node gives up leading where others can take over (verdict_watch.h). Otherwise it is only reported.
+  bool step_aside = true;
+  /// Metrics name queues and consumer groups also where clients must log in, although their page needs no login.
+  bool names_in_metrics = false;
 
   /// Earlier versions fail on a setting that they do not know.
   static FeatureLevel level_of(std::string_view name);

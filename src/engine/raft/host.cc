@@ -646,7 +646,8 @@ void Host::allow_election_among(ShardId id, Survivors survivors) {
 }
 
 void Host::update_reluctance(Group& group) {
-  group.raft->set_reluctant(clock_is_off_ || damaged_.contains(group.id) || (low_on_disk_ && group.machine.kept_log()));
+  const bool lacks_room = low_on_disk_ && group.machine.kept_log() != nullptr;
+  group.raft->set_reluctant(steps_aside_ || clock_is_off_ || lacks_room || damaged_.contains(group.id));
   touch(group);
 }
 
@@ -658,6 +659,15 @@ void Host::set_low_on_disk(bool low) {
 void Host::set_clock_is_off(bool is_off) {
   if (std::exchange(clock_is_off_, is_off) == is_off) return;
   for (auto& [id, group] : groups_) update_reluctance(*group);
+}
+
+void Host::set_steps_aside(bool steps_aside) {
+  if (std::exchange(steps_aside_, steps_aside) == steps_aside) return;
+  for (auto& [id, group] : groups_) update_reluctance(*group);
+}
+
+bool Host::waits_for_kept_log() const {
+  return std::ranges::any_of(awake_, [this](ShardId id) { return !find(id)->unwritten.empty(); });
 }
 
 size_t Host::hand_over() {

@@ -134,6 +134,10 @@ class Host final : public group::LocalGroups {
   void set_low_on_disk(bool low);
   /// While so, all groups do.
   void set_clock_is_off(bool is_off);
+  /// Likewise, for a node that is sick.
+  void set_steps_aside(bool steps_aside);
+  /// Whether a write waits for the sync of a kept log, and has not reached the write-ahead log yet.
+  bool waits_for_kept_log() const;
 
   /// Hands over to other voters what this node leads, as far as any of them answers and has everything. Returns how
   /// many groups it still leads that others could.
@@ -270,7 +274,7 @@ class Host final : public group::LocalGroups {
   Counters counters_;
   uint64_t next_context_ = 1;
   uint64_t new_map_entry_bytes_ = 0;  // since limit_map_entries() has counted them
-  bool low_on_disk_ = false, clock_is_off_ = false, applies_ = true;
+  bool low_on_disk_ = false, clock_is_off_ = false, steps_aside_ = false, applies_ = true;
   std::optional<Error> failure_;
 };
 

@@ -238,8 +238,21 @@ bool is_member(const boost::json::object& status, const std::string& name) {
   return has_member_named(array_member(status, "nodes"), name);
 }
 
+/// By its own answer, or else by what the freshest node knows of it.
+static bool steps_aside(const NodeAnswer& answer, const boost::json::object* fresh) {
+  if (answer.status) {
+    const boost::json::value* own = find_member(*answer.status, "load.sick.steps_aside");
+    return own != nullptr && *own == true;
+  }
+  return fresh != nullptr && std::ranges::any_of(array_member(*fresh, "nodes"), [&](const boost::json::value& node) {
+           return node.is_object() && node.get_object().contains("steps_aside") &&
+                  text_member(node.get_object(), "name") == answer.config.name;
+         });
+}
+
 static const char* state_of_node(const NodeAnswer& answer, const std::vector<NodeAnswer>& all) {
   const boost::json::object* fresh = freshest(all);
+  if (!answer.status && steps_aside(answer, fresh)) return "sick";
   if (!answer.status) return answer.up_elsewhere ? "up" : waits_for_metadata(answer, fresh) ? "starting" : "down";
   if (text_member(*answer.status, "state") == "left") return "left";
   const boost::json::value* change = fresh ? fresh->if_contains("change") : nullptr;
@@ -249,6 +262,7 @@ static const char* state_of_node(const NodeAnswer& answer, const std::vector<Nod
   }
   for (const char* word : {"draining", "drained", "full"})
     if (text_member(*answer.status, "state") == word) return word;
+  if (steps_aside(answer, fresh)) return "sick";
   return text_member(*answer.status, "state") == "serving" && !is_awaited(answer, all) ? "up" : "starting";
 }
 
@@ -289,7 +303,7 @@ void add_other_members(std::vector<NodeAnswer>& answers) {
       config.data_folder += config.name;
     }
     answers.push_back({std::move(config), std::nullopt, fail(ErrorCode::not_found, "its folder is not on this machine"),
-                       member->contains("up") && member->at("up") == true});
+                       member->contains("up_for_others") || (member->contains("up") && member->at("up") == true)});
   }
   if (!is_server_chosen()) return;
   std::erase_if(answers, [&](const NodeAnswer& answer) {

@@ -4,12 +4,6 @@
 
 namespace asterism {
 
-bool DiskRoom::is_lacking() const {
-  constexpr uint64_t compaction_bytes_max = 1 << 30;
-  const uint64_t spare = member_.log_files.reserve().spare_bytes();
-  return spare < compaction_bytes_max && spare <= member_.state().map().file_bytes();
-}
-
 void DiskRoom::note_change() {
   if (has_changed_ || !is_lacking()) return;
   has_changed_ = true;

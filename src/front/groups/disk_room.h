@@ -10,8 +10,7 @@ class DiskRoom {
  public:
   explicit DiskRoom(Member& member) : member_(member), tasks_(member.ports.executor) {}
 
-  /// Whether the disk lacks room beside its reserve for a second copy of the state store, or for 1 GiB.
-  bool is_lacking() const;
+  bool is_lacking() const { return member_.lacks_disk_room(); }
   /// A replica on this node has changed. While room is lacking that may have been a deletion, whose disk the store
   /// would free only as it is written.
   void note_change();

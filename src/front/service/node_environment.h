@@ -21,6 +21,12 @@ class NodeEnvironment {
   virtual std::optional<uint64_t> resident_bytes() const = 0;
   /// How long processors have worked for the process, all its threads together.
   virtual Duration processor_time() const = 0;
+  struct OpenFiles {
+    uint64_t count = 0, limit = 0;
+  };
+  virtual OpenFiles open_files() const = 0;
+  /// When the certificate that the node has started with expires. None without TLS.
+  virtual std::optional<WallTime> certificate_expiry() const = 0;
   /// Whether `asterism up` runs this node and can be asked.
   virtual bool is_supervised() const = 0;
   /// Sends one line of JSON to the supervisor and gives its answer, likewise. Errors: unavailable, closed, timeout.

@@ -50,6 +50,9 @@ struct ServiceContext {
   ServiceSettings settings{};
   Log log;
 
+  /// Whether metrics may have the names of what users have created: their page needs no login.
+  bool names_in_metrics() const { return logins == nullptr || member.cluster.settings().names_in_metrics; }
+
   // Short names for parts of the member.
   const NodeId self = member.options.self;
   const Defects& defects = member.options.defects;
@@ -105,6 +108,8 @@ class Service {
   virtual Task<Status> report_cluster(MetricsPage&, Instant /*deadline*/) { co_return Status(); }
   /// For operators, by the scopes of its groups: "topic orders".
   virtual std::map<std::string, std::string> scope_names() const { return {}; }
+  /// What an operator does to give its data more replicas, as an imperative. Empty where the service decides that.
+  virtual std::string_view advice_for_more_replicas() const { return {}; }
   /// Whether the cluster lacks nothing when this node leaves it, groups aside: they move by themselves.
   virtual Task<bool> may_leave() { co_return true; }
 };

@@ -24,7 +24,8 @@ Instance* Holder::instance(std::string_view name) const {
 
 bool Holder::is_departing() const {
   const auto& change = parts_.context.member.cluster.change();
-  return is_drained_ || (change && change->departs(parts_.context.self));
+  const bool is_sick = parts_.context.member.liveness.verdict_of(parts_.context.self).steps_aside();
+  return is_drained_ || is_sick || (change && change->departs(parts_.context.self));
 }
 
 void Holder::drain() {

@@ -14,7 +14,7 @@ class Holder {
   void wake();
   /// Null unless the application runs on this node.
   Instance* instance(std::string_view name) const;
-  /// Whether the node gives its applications up and takes no more: it is drained, or leaves the cluster.
+  /// Whether the node gives its applications up and takes no more: it is drained, steps aside, or leaves the cluster.
   bool is_departing() const;
   void drain();
   size_t size() const { return tenancies_.size(); }

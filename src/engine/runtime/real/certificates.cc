@@ -216,6 +216,15 @@ Result<std::vector<NamedCertificate>> read_certificates(const std::string& pem) 
   return found;
 }
 
+std::optional<WallTime> certificate_expiry(const std::string& pem) {
+  const CertificatePtr certificate(PEM_read_bio_X509(reader_of(pem).get(), nullptr, no_password, nullptr));
+  tm parts{};
+  const bool is_read = certificate && ASN1_TIME_to_tm(X509_get0_notAfter(certificate.get()), &parts) == 1;
+  ERR_clear_error();
+  if (!is_read) return std::nullopt;
+  return WallTime{int64_t{timegm(&parts)} * 1'000'000};
+}
+
 std::vector<std::string> certificate_names(const std::string& pem) {
   std::vector<std::string> found;
   const CertificatePtr certificate(PEM_read_bio_X509(reader_of(pem).get(), nullptr, no_password, nullptr));

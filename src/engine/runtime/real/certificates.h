@@ -1,10 +1,12 @@
 // An authority of one's own, and the certificates that it signs: keys on P-256, valid for ten years.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "engine/base/result.h"
+#include "engine/base/time.h"
 
 namespace asterism {
 
@@ -41,5 +43,7 @@ struct NamedCertificate {
 Result<std::vector<NamedCertificate>> read_certificates(const std::string& pem);
 /// The IP addresses and host names of the first certificate in a PEM text; none if it cannot be read.
 std::vector<std::string> certificate_names(const std::string& pem);
+/// When the first certificate in a PEM text expires; none if it cannot be read.
+std::optional<WallTime> certificate_expiry(const std::string& pem);
 
 }  // namespace asterism

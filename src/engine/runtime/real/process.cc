@@ -82,6 +82,16 @@ std::optional<uint64_t> resident_bytes(const ProcessName& process) {
   return pages * static_cast<uint64_t>(::sysconf(_SC_PAGESIZE));
 }
 
+uint64_t count_open_files() {
+  const auto names = list_folder("/proc/self/fd");
+  return names ? names->size() : 0;
+}
+
+uint64_t open_files_limit() {
+  rlimit limit{};
+  return ::getrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_cur : 0;
+}
+
 void release_code_pages() {
   const auto of_object = [](dl_phdr_info* object, size_t, void*) {
     for (const auto& segment : std::span(object->dlpi_phdr, object->dlpi_phnum)) {

@@ -36,6 +36,9 @@ std::optional<uint64_t> resident_bytes(const ProcessName& process);
 void release_code_pages();
 /// How long processors have worked for this process, all its threads together.
 Duration processor_time();
+/// The descriptors that this process has, and may have.
+uint64_t count_open_files();
+uint64_t open_files_limit();
 /// not_found where it ended already.
 Status send_signal(const ProcessName& process, int signal);
 

@@ -98,7 +98,7 @@ Task<Status> Tenure::claim() {
   CO_TRY(const proto::Answer known, co_await parts_.store.ask(group_, proto::Question(), now() + claim_limit));
   const proto::Head& before = known.head();
   bool has_stopped = before.epoch() == 0;
-  if (const NodeId holder{before.holder()}; holder && context.member.liveness.up(holder)) {
+  if (const NodeId holder{before.holder()}; holder && context.member.liveness.answers(holder)) {
     proto::GiveUp request;
     request.set_group(group_);
     request.set_epoch(before.epoch());

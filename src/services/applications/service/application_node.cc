@@ -139,7 +139,8 @@ Result<Bytes> ApplicationNode::serve(RpcMethod method, const RpcRequest& request
     return fail(ErrorCode::invalid_argument, "{}", open.error().message);
   }
   holder_.wake();
-  if (holder_.is_departing()) return fail(ErrorCode::unavailable, "this node is drained, or leaves the cluster");
+  if (holder_.is_departing())
+    return fail(ErrorCode::unavailable, "this node is drained or sick, or leaves the cluster");
   return Bytes();
 }
 

@@ -1,5 +1,8 @@
 #include "services/queues/service/queues_service.h"
 
+#include <ranges>
+
+#include "engine/base/utf8.h"
 #include "engine/runtime/timeout.h"
 #include "front/clients/connections.h"
 #include "services/queues/admin/backup.h"
@@ -19,6 +22,7 @@ namespace asterism::queues {
 namespace {
 
 constexpr size_t port_connections_max = 10'000;
+constexpr size_t named_queues_max = 100;  // in the metrics
 
 /// Both versions of AMQP share the port.
 Task<void> serve_amqp(Broker& broker, Pipeline& pipeline, ClientInput& input) {
@@ -78,6 +82,25 @@ class QueueService final : public Service {
       messages += answer.head().messages();
     }
     co_return Holdings{.counts = {{"queues", queues}, {"messages", messages}}};
+  }
+
+  Task<Status> report_cluster(MetricsPage& page, Instant) override {
+    std::vector<proto::QueueInfo> queues;
+    // Without queues, a scrape must not wake the metadata log.
+    if (!broker_.groups.known().empty()) {
+      CO_TRY(queues, co_await broker_.groups.list({}));
+    }
+    std::ranges::sort(queues, std::greater(), [](const proto::QueueInfo& queue) { return queue.state().ready(); });
+    page.gauge("asterism_queues_ready_max", "Messages that wait in the longest queue.",
+               queues.empty() ? 0 : static_cast<double>(queues.front().state().ready()));
+    if (!broker_.context.names_in_metrics()) co_return Status();
+    for (const proto::QueueInfo& queue : queues | std::views::take(named_queues_max)) {
+      const std::string vhost = to_utf8(queue.definition().queue().vhost());
+      const std::string name = to_utf8(queue.definition().queue().name());
+      page.gauge("asterism_queue_ready", "Messages that wait in one of the longest queues.",
+                 static_cast<double>(queue.state().ready()), {{"vhost", vhost}, {"queue", name}});
+    }
+    co_return Status();
   }
 
   std::vector<ServiceRoute> routes() override { return queue_routes(broker_); }

@@ -27,6 +27,9 @@ class TablesService final : public ShardService {
   Task<Result<Holdings>> holdings(Instant) override { co_return parts_.holdings(); }
   ServiceBackup* backup() override { return &parts_.backup; }
   std::map<std::string, std::string> scope_names() const override;
+  std::string_view advice_for_more_replicas() const override {
+    return "run ALTER KEYSPACE name WITH replication = {'class': 'NetworkTopologyStrategy', 'replication_factor': 3}";
+  }
 
   Status start_replica(bool is_empty) override;
   Status start_upkeep(std::function<Task<bool>()> may_leave) override;

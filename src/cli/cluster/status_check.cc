@@ -1,0 +1,45 @@
+#include "cli/cluster/status_check.h"
+
+#include "front/command/output.h"
+
+namespace asterism {
+namespace {
+
+enum class CheckResult : uint8_t { ok = 0, warning = 1, critical = 2 };
+
+int print_findings(CheckResult result, const std::vector<std::string>& findings) {
+  constexpr const char* words[] = {"OK", "WARNING", "CRITICAL"};
+  print_line(fmt::format("{}: {}", words[static_cast<size_t>(result)], fmt::join(findings, "; ")));
+  return static_cast<int>(result);
+}
+
+void add_findings(const boost::json::array& problems, std::vector<std::string>& findings) {
+  for (const boost::json::value& problem : problems)
+    if (problem.is_object()) findings.push_back(text_member(problem.get_object(), "what"));
+}
+
+}  // namespace
+
+int print_critical_check(const std::string& why) { return print_findings(CheckResult::critical, {why}); }
+
+int print_check(const std::vector<NodeAnswer>& machines, const boost::json::object& problems, bool problems_are_known) {
+  const boost::json::object* fresh = freshest(machines);
+  if (fresh == nullptr) return print_critical_check("no node answers");
+  std::vector<std::string> findings;
+  if (!reaches_majority(*fresh)) findings.emplace_back("the metadata has no majority");
+  add_findings(array_member(problems, "errors"), findings);
+  const bool is_critical = !findings.empty() || !array_member(problems, "without_majority").empty();
+
+  for (const NodeAnswer& machine : machines) {
+    const std::string_view state = state_word(machine, machines);
+    const bool has_own_warning = state == "sick";
+    if (state != "up" && state != "left" && !has_own_warning)
+      findings.push_back(fmt::format("{} is {}", machine.config.name, state));
+  }
+  add_findings(array_member(problems, "warnings"), findings);
+  if (!problems_are_known) findings.emplace_back("no node has told its warnings in time");
+  if (findings.empty()) return print_findings(CheckResult::ok, {"all nodes are up"});
+  return print_findings(is_critical ? CheckResult::critical : CheckResult::warning, findings);
+}
+
+}  // namespace asterism
