@@ -97,6 +97,10 @@ uint32_t Topics::copies_of(const Topic& topic) const {
   return first != nullptr ? first->copies : topic.copies;
 }
 
+uint32_t Topics::replicas_of(const Topic& topic) const {
+  return std::min(copies_of(topic), static_cast<uint32_t>(cluster_.ring().machines()));
+}
+
 Status Topics::check_assignment(const std::vector<NodeId>& replicas) const {
   if (replicas.size() > copies_max)
     return fail(ErrorCode::invalid_argument, "a partition has at most {} replicas", copies_max);
@@ -135,6 +139,11 @@ Result<Bytes> Topics::apply(uint64_t index, BytesView bytes) {
     case proto::Command::kReassign:
       TRY_STATUS(reassign_now(ids_from<ShardId>(command.reassign().groups()), placement.assignments));
       break;
+    case proto::Command::kRaiseCopies: {
+      const auto& raise = command.raise_copies();
+      TRY_STATUS(raise_copies_now({raise.names().begin(), raise.names().end()}, raise.copies()));
+      break;
+    }
     case proto::Command::kSetThrottles:
       TRY_STATUS(cluster_.check_active(assignments_feature_level));
       apply_throttles(command.set_throttles(), throttles_);
@@ -218,6 +227,21 @@ Status Topics::reassign_now(const std::vector<ShardId>& groups, const ReplicaLis
   return {};
 }
 
+Status Topics::raise_copies_now(const std::vector<std::string>& names, uint32_t copies) {
+  TRY_STATUS(cluster_.check_active(raise_copies_feature_level));
+  TRY_STATUS(cluster_.check_may_reassign());
+  if (copies < 1 || copies > copies_max)
+    return fail(ErrorCode::invalid_argument, "a partition has 1 to {} replicas", copies_max);
+  std::set<std::string> scopes;
+  for (const std::string& name : names) {
+    const Topic* topic = find(name);
+    if (topic == nullptr) return fail(ErrorCode::not_found, "there is no topic {}", name);
+    scopes.insert(topic->scope());
+  }
+  cluster_.raise_group_copies(scopes, copies);
+  return {};
+}
+
 Status Topics::drop_now(const std::string& name) {
   auto it = topics_.find(name);
   if (it == topics_.end()) return fail(ErrorCode::not_found, "there is no topic {}", name);
@@ -286,6 +310,13 @@ Bytes Topics::reassign(const std::map<ShardId, std::vector<NodeId>>& partitions)
     reassign.add_groups(group.value);
     add_assignment(command, replicas);
   }
+  return command.SerializeAsString();
+}
+
+Bytes Topics::raise_copies(const std::vector<std::string>& names, uint32_t copies) {
+  proto::Command command;
+  command.mutable_raise_copies()->mutable_names()->Assign(names.begin(), names.end());
+  command.mutable_raise_copies()->set_copies(copies);
   return command.SerializeAsString();
 }
 

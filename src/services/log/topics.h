@@ -24,6 +24,8 @@ inline constexpr std::string_view broker_resources = "brokers";
 
 /// Replicas that clients choose, for new partitions or old ones; throttles of brokers.
 inline constexpr FeatureLevel assignments_feature_level = 12;
+/// The command `raise_copies`.
+inline constexpr FeatureLevel raise_copies_feature_level = 18;
 /// The replicas of each of several partitions, the preferred leader first.
 using ReplicaLists = std::vector<std::vector<NodeId>>;
 
@@ -53,6 +55,7 @@ class Topics final : public MetadataSection {
   static constexpr uint32_t partitions_max = 10'000;       // of one topic
   static constexpr uint32_t all_partitions_max = 100'000;  // of all topics
   static constexpr uint32_t copies_max = 15;
+  static constexpr uint32_t copies_unless_told = 3;
 
   /// Groups are made there.
   explicit Topics(ClusterState& cluster) : cluster_(cluster) {}
@@ -67,8 +70,11 @@ class Topics final : public MetadataSection {
   const Topic* find(const Uuid& id) const;
   /// The topic that a group is a partition of.
   const Topic* topic_of(ShardId group) const;
-  /// The number of replicas that its first partition shall have. New partitions get as many.
+  /// The number of replicas that its first partition shall have once there are enough machines. New partitions want as
+  /// many.
   uint32_t copies_of(const Topic& topic) const;
+  /// The number that it has with today's machines: its replication factor, as clients are told.
+  uint32_t replicas_of(const Topic& topic) const;
   /// Whether a client may choose these replicas for a partition. Errors: invalid_argument.
   Status check_assignment(const std::vector<NodeId>& replicas) const;
   /// What Kafka's tools have set for a broker. They are shown, and have no effect.
@@ -87,6 +93,8 @@ class Topics final : public MetadataSection {
   /// Moves partitions, all or none. An empty list cancels a partition's reassignment. Outcome already_exists: a node
   /// joins or leaves.
   static Bytes reassign(const std::map<ShardId, std::vector<NodeId>>& partitions);
+  /// The topics get at least so many replicas, as far as there are machines. Outcomes as for reassign().
+  static Bytes raise_copies(const std::vector<std::string>& names, uint32_t copies);
   /// An empty value removes a throttle.
   static Bytes set_throttles(NodeId node, const SettingValues& values);
   static Bytes configure(const std::string& name, const SettingValues& set, const std::vector<std::string>& reset,
@@ -108,6 +116,7 @@ class Topics final : public MetadataSection {
   Status extend_now(const std::string& name, uint32_t partitions, const Placement& placement);
   Status add_partitions(Topic& topic, uint32_t partitions, const Placement& placement);
   Status reassign_now(const std::vector<ShardId>& groups, const ReplicaLists& replicas);
+  Status raise_copies_now(const std::vector<std::string>& names, uint32_t copies);
   Status drop_now(const std::string& name);
   Status check_partitions(uint32_t now, uint32_t then) const;
   void know(const Topic& topic);

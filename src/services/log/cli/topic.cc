@@ -1,7 +1,9 @@
 // asterism topic: the topics of the log.
 #include <boost/json.hpp>
 
+#include "front/command/ask_nodes.h"
 #include "front/command/output.h"
+#include "front/command/route_client.h"
 #include "services/log/cli/commands.h"
 #include "services/log/cli/log_command.h"
 
@@ -156,6 +158,50 @@ Task<Status> remove_topic(LogAccess& log, const TopicOptions& options) {
   co_return Status();
 }
 
+struct ReplicateOptions {
+  std::string data = default_data_folder;
+  std::vector<std::string> names;
+  uint32_t replicas = 3;
+  bool all = false, json = false;
+};
+
+Task<Status> replicate(RealCore& core, const ReplicateOptions& options) {
+  if (options.names.empty() && !options.all) co_return fail(ErrorCode::invalid_argument, "name topics, or give --all");
+  CO_TRY(RouteClient client, RouteClient::open(core, options.data,
+                                               {.absent = "the nodes serve no log, or are of an earlier release",
+                                                .stopped = no_node_runs(options.data)}));
+  RouteCall call{.path = "/log/replicate", .repeatable = true};
+  call.body["names"] = json::array(options.names.begin(), options.names.end());
+  call.body["all"] = options.all;
+  call.body["replicas"] = options.replicas;
+  CO_TRY(const json::object answer, co_await client.call(std::move(call)));
+  const size_t raised = array_member(answer, "topics").size();
+  if (options.json)
+    print_line(json::serialize(answer));
+  else if (raised == 0)
+    print_line(fmt::format("no topic had fewer than {} replicas", options.replicas));
+  else
+    print_line(
+        fmt::format("topics that get {} replicas, as far as there are machines: {}. asterism status warns until "
+                    "they are copied",
+                    options.replicas, raised));
+  co_return Status();
+}
+
+void add_replicate(CLI::App& topic, Chosen& chosen) {
+  auto options = std::make_shared<ReplicateOptions>();
+  CLI::App* command = topic.add_subcommand("replicate", "Give topics more replicas");
+  CLI::Option* names = command->add_option("names", options->names, "The topics, such as events");
+  command->add_flag("--all", options->all, "All topics that have fewer")->excludes(names);
+  command->add_option("--replicas", options->replicas, "Of each partition, at least (3)")->check(CLI::Range(1, 15));
+  add_data_option(*command, options->data);
+  command->add_flag("--json", options->json, "Print one line of JSON");
+  when_chosen(*command, chosen, [options]() -> Status {
+    RealCore core;
+    return run_task(core, replicate(core, *options)).value_or(Status());
+  });
+}
+
 }  // namespace
 
 void add_topic(CLI::App& app, Chosen& chosen) {
@@ -172,7 +218,7 @@ void add_topic(CLI::App& app, Chosen& chosen) {
   const auto [creating, made] = add("create", "Make a topic", create);
   creating->add_option("--partitions", made->partitions, "How many (1, or the nodes' num_partitions)")
       ->check(CLI::Range(1, 10'000));
-  creating->add_option("--replicas", made->replicas, "Of each partition (3, or as many as there are nodes)")
+  creating->add_option("--replicas", made->replicas, "Of each partition (3, as soon as there are as many machines)")
       ->check(CLI::Range(1, 15));
   creating->add_option("settings", made->settings, settings_help);
   add("show", "Show a topic's partitions and settings", show_topic);
@@ -183,6 +229,7 @@ void add_topic(CLI::App& app, Chosen& chosen) {
   extending->add_option("partitions", extended->partitions, "How many it shall have")
       ->required()
       ->check(CLI::Range(1, 10'000));
+  add_replicate(*topic, chosen);
   add("delete", "Delete a topic with its records", remove_topic);
 }
 

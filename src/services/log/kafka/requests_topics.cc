@@ -70,7 +70,7 @@ Task<Result<log::ReplicaLists>> read_assignments(PartitionedLog& log, const Crea
                    "Attempted to add {} additional partition(s), but {} assignment(s) were specified", added,
                    asked.assignments->size());
   for (const auto& assignment : *asked.assignments) lists.push_back(nodes_of(assignment.broker_ids));
-  CO_TRY_STATUS(co_await check_new_assignments(log, lists, log.topics().copies_of(topic), deadline));
+  CO_TRY_STATUS(co_await check_new_assignments(log, lists, log.topics().replicas_of(topic), deadline));
   co_return lists;
 }
 
@@ -245,7 +245,7 @@ Task<CreateTopicsResponse> Broker::serve(Client& client, CreateTopicsRequest req
     if (*made == nullptr) continue;  // it is deleted already
     answered.id = (*made)->id;
     answered.partitions = static_cast<int32_t>((*made)->partitions.size());
-    answered.replication_factor = static_cast<int16_t>((*made)->copies);
+    answered.replication_factor = static_cast<int16_t>(log_.topics().replicas_of(**made));
     answered.configs.emplace();
     for (const auto& kind : log::topic_settings())
       answered.configs->push_back({kind.name, kind.value_in((*made)->settings), false,

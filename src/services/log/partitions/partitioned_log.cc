@@ -13,7 +13,6 @@ namespace asterism::log {
 
 namespace {
 
-constexpr int32_t copies_unless_told = 3;
 constexpr uint32_t producer_ids_at_once = 1000;
 constexpr Duration leader_poll = 5ms, leader_pause = 50ms;
 constexpr Duration tidy_pause = 30s, tidy_limit = 5s;
@@ -193,7 +192,7 @@ Task<Result<Bytes>> PartitionedLog::call_leader(ShardId group, RpcMethod method,
 }
 
 int32_t PartitionedLog::default_copies() const {
-  return std::min(copies_unless_told, static_cast<int32_t>(context_.member.cluster.ring().machines()));
+  return static_cast<int32_t>(std::min<size_t>(Topics::copies_unless_told, context_.member.cluster.ring().machines()));
 }
 
 Status PartitionedLog::check(const NewTopic& topic) const {
@@ -262,7 +261,8 @@ Task<Result<const Topic*>> PartitionedLog::create(NewTopic wanted, Instant deadl
   Topic topic;
   topic.name = wanted.name;
   topic.id = {context_.random.next(), context_.random.next()};
-  topic.copies = static_cast<uint32_t>(wanted.copies != -1 ? wanted.copies : default_copies());
+  // A number that nobody chose is reached as machines join.
+  topic.copies = wanted.copies != -1 ? static_cast<uint32_t>(wanted.copies) : Topics::copies_unless_told;
   topic.settings = std::move(wanted.settings);
   const auto partitions = static_cast<uint32_t>(wanted.partitions != -1 ? wanted.partitions : default_partitions());
   const Bytes command = Topics::create(topic, partitions, context_.member.down_for_placement(), wanted.assignments);

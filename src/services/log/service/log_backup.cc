@@ -65,6 +65,9 @@ Result<CommitRequest> decode_commit(BytesView bytes) {
   return request;
 }
 
+/// In the place of a saved topic's replication factor: the default of the cluster that restores it.
+constexpr uint32_t unchosen_copies = 0;
+
 Bytes encode_saved_topic(const Topic& topic) {
   Bytes bytes;
   ByteWriter out(bytes);
@@ -82,7 +85,7 @@ Result<PartitionedLog::NewTopic> decode_saved_topic(const BackupRecord& head) {
   topic.name = head.item;
   ByteReader in(head.value);
   topic.partitions = static_cast<int32_t>(in.varint());
-  topic.copies = static_cast<int32_t>(in.varint());
+  if (const uint64_t copies = in.varint(); copies != unchosen_copies) topic.copies = static_cast<int32_t>(copies);
   while (!in.at_end()) {
     const std::string name(in.sized());
     topic.settings[name] = in.sized();
@@ -250,7 +253,9 @@ Task<Status> LogBackup::save_offsets(ShardId group, BackupWriter& out) {
 }
 
 Task<Status> LogBackup::save_topic(Topic topic, BackupWriter& out) {
-  topic.copies = log_.topics().copies_of(topic);
+  const uint32_t copies = log_.topics().copies_of(topic);
+  const bool waits_for_machines = copies == Topics::copies_unless_told && log_.topics().replicas_of(topic) < copies;
+  topic.copies = waits_for_machines ? unchosen_copies : copies;
   CO_TRY_STATUS(co_await out.add(topic.name, encode_saved_topic(topic)));
   std::vector<size_t> without_quorum;
   for (size_t index = 0; index < topic.partitions.size(); ++index) {

@@ -80,6 +80,7 @@ std::vector<ServiceRoute> LogConsole::routes() {
           router.route({.path = "/log/topic"}, named(&LogConsole::topic)),
           router.route({.path = "/log/records"}, named(&LogConsole::records)),
           router.route({.path = "/log/create", .superuser = true}, named(&LogConsole::create)),
+          router.route({.path = "/log/replicate", .superuser = true}, std::bind_front(&LogConsole::replicate, this)),
           router.route({.path = "/log/delete", .superuser = true}, named(&LogConsole::remove))};
 }
 
@@ -106,6 +107,26 @@ Task<Result<json::object>> LogConsole::create(const JsonCall& call) {
 Task<Result<json::object>> LogConsole::remove(const JsonCall& call) {
   CO_TRY_STATUS(co_await log_.drop(call.text("name"), log_.context().executor.now() + change_limit));
   co_return json::object();
+}
+
+Task<Result<json::object>> LogConsole::replicate(const JsonCall& call) {
+  Member& member = log_.context().member;
+  const Instant deadline = log_.context().executor.now() + change_limit;
+  CO_TRY(const auto asked, optional_number(call, "replicas"));
+  const auto copies = static_cast<uint32_t>(std::min<uint64_t>(asked.value_or(Topics::copies_unless_told), UINT32_MAX));
+  CO_TRY_STATUS(co_await member.wait_for_level(raise_copies_feature_level, deadline));
+  CO_TRY_STATUS(co_await member.metadata.barrier(deadline));
+
+  std::vector<std::string> names = call.texts("names");
+  if (call.flag("all"))
+    for (const auto& [name, topic] : log_.topics().all()) names.push_back(name);
+  const auto has_enough = [&](ShardId partition) { return member.cluster.groups().find(partition)->copies >= copies; };
+  std::erase_if(names, [&](const std::string& name) {
+    const Topic* topic = log_.topics().find(name);
+    return topic != nullptr && std::ranges::all_of(topic->partitions, has_enough);
+  });
+  CO_TRY_STATUS(co_await log_.propose(Topics::raise_copies(names, copies), deadline));
+  co_return json::object{{"topics", json::array(names.begin(), names.end())}};
 }
 
 Task<Result<json::object>> LogConsole::topic(const JsonCall& call) {

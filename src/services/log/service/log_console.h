@@ -17,6 +17,7 @@ class LogConsole {
 
   /// GET /log. POST, with JSON that has the topic's "name": /log/create ("partitions"), /log/delete, /log/topic, and
   /// /log/records ("partition", and "offset" or "time" in milliseconds; with neither, the latest records).
+  /// POST /log/replicate takes "names" or "all", and "replicas"; it answers with the "topics" that had fewer.
   std::vector<ServiceRoute> routes();
 
  private:
@@ -27,6 +28,7 @@ class LogConsole {
   Task<Result<boost::json::object>> list(const JsonCall& call);
   Task<Result<boost::json::object>> create(const JsonCall& call);
   Task<Result<boost::json::object>> remove(const JsonCall& call);
+  Task<Result<boost::json::object>> replicate(const JsonCall& call);
   Task<Result<boost::json::object>> topic(const JsonCall& call);
   Task<Result<boost::json::object>> records(const JsonCall& call);
   Task<Result<Bytes>> serve_records(RpcRequest request);

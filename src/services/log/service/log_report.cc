@@ -142,7 +142,7 @@ Task<json::object> LogReport::collect(Instant deadline, TopicFilter visible) {
     const auto partitions = static_cast<int64_t>(topic.partitions.size());
     topics.push_back({{"name", name},
                       {"partitions", partitions},
-                      {"replicas", log_.topics().copies_of(topic)},
+                      {"replicas", log_.topics().replicas_of(topic)},
                       {"records", sum.records},
                       {"taken", sum.taken},
                       {"bytes", sum.bytes},
@@ -204,8 +204,13 @@ Task<void> LogReport::report(MetricsPage& page, Instant deadline) {
     }
   if (!log_.topics().all().empty()) {
     const json::object all = co_await collect(deadline, [](std::string_view) { return true; });
-    for (const json::value& group : all.at("groups").as_array())
-      lag_max = std::max(lag_max, group.at("lag").as_int64());
+    for (const json::value& group : all.at("groups").as_array()) {
+      const int64_t lag = group.at("lag").as_int64();
+      lag_max = std::max(lag_max, lag);
+      if (log_.context().names_in_metrics())
+        page.gauge("asterism_log_group_lag", "Unread records of a consumer group.", static_cast<double>(lag),
+                   {{"group", group.at("name").as_string()}});
+    }
   }
   page.gauge("asterism_log_partitions_leaderless", "Partitions without a leader.", static_cast<double>(leaderless));
   page.gauge("asterism_log_group_lag_max", "Unread records of the consumer group that is furthest behind.",

@@ -54,6 +54,7 @@ class LogService final : public Service {
     for (const auto& [name, topic] : log_.topics().all()) names[topic.scope()] = "topic " + name;
     return names;
   }
+  std::string_view advice_for_more_replicas() const override { return "run asterism topic replicate --all"; }
 
  private:
   ServiceContext context_;
