@@ -17,6 +17,7 @@
 #include "simulator/emergencies.h"
 #include "simulator/ledgers/mining.h"
 #include "simulator/log/scale.h"
+#include "simulator/sickness.h"
 #include "simulator/stories/story.h"
 
 namespace asterism {
@@ -38,7 +39,7 @@ struct SimOptions {
   int jobs = 1;
   std::vector<std::string> plant;
   std::string service, story;
-  bool miners = false, emergencies = false, datacenters = false;
+  bool miners = false, emergencies = false, datacenters = false, sickness = false;
   bool json = false, until_failure = false, worker = false;
   bool recording = false;
 
@@ -75,6 +76,7 @@ RunResult run_seed(const SimOptions& options, const RunOptions& one) {
   const auto is_planted = [&](Defect each) { return one.defects.has(each); };
   if (options.datacenters || std::ranges::any_of(defect::of_datacenters, is_planted))
     return simulation::run_datacenters(one);
+  if (options.sickness || std::ranges::any_of(defect::of_sickness, is_planted)) return simulation::run_sickness(one);
   if (options.emergencies || std::ranges::any_of(defect::of_emergencies, is_planted))
     return simulation::run_emergencies(one);
   return simulation::run_cluster(one);
@@ -263,6 +265,7 @@ Status SimRunner::start(Worker& worker) {
   if (options_.miners) spawning.arguments.emplace_back("--miners");
   if (options_.emergencies) spawning.arguments.emplace_back("--emergencies");
   if (options_.datacenters) spawning.arguments.emplace_back("--datacenters");
+  if (options_.sickness) spawning.arguments.emplace_back("--sickness");
   if (options_.tells_all()) spawning.arguments.emplace_back("--story");
   TRY(const Child child, spawn(spawning));
   worker.reader = read_lines(core_, child.pipe,
@@ -458,10 +461,11 @@ void add_sim(CLI::App& app, Chosen& chosen) {
   sim->add_flag("--emergencies", options->emergencies,
                 "Lose disks and machines for good, and have an operator do what status says");
   sim->add_flag("--datacenters", options->datacenters, "Run all services in three datacenters, and lose one");
+  sim->add_flag("--sickness", options->sickness, "Run all services while one machine has a sick disk, clock or link");
   sim->add_option("--scale", options->scale, "Run one cluster of so many nodes: it stands idle, grows and loses a rack")
       ->check(CLI::Range(simulation::ScaleOptions::nodes_least, simulation::ScaleOptions::nodes_most))
-      ->excludes("--seeds", "--nodes", "--seconds", "--jobs", "--service", "--miners", "--emergencies",
-                 "--datacenters");
+      ->excludes("--seeds", "--nodes", "--seconds", "--jobs", "--service", "--miners", "--emergencies", "--datacenters",
+                 "--sickness");
   sim->add_option("--story", options->story,
                   "Print all that happened, also in runs that pass; or tell the story of that name; `list` names them")
       ->type_name("[NAME]")

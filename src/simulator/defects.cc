@@ -11,6 +11,7 @@ std::vector<Defect> all_defects() {
   std::ranges::copy(defect::of_emergencies, std::back_inserter(all));
   std::ranges::copy(defect::of_datacenters, std::back_inserter(all));
   std::ranges::copy(defect::of_large_clusters, std::back_inserter(all));
+  std::ranges::copy(defect::of_sickness, std::back_inserter(all));
   all.push_back(defect::trust_own_clock);
   all.push_back(defect::restore_without_rest);
   for (const ServiceDescriptor& service : all_services()) std::ranges::copy(service.defects, std::back_inserter(all));

@@ -34,6 +34,7 @@ constexpr uint64_t entry_bytes_most = 256 << 10;
 constexpr double members_share = 0.35;       // of runs in which members change
 constexpr double purges_share = 0.3;         // of runs in which deletions are forgotten
 constexpr double definitions_share = 0.35;   // of runs in which definitions and rights come and go
+constexpr double sickness_share = 0.3;       // of runs in which machines are sick for long enough to step aside
 constexpr double indexes_share = 0.35;       // of runs in which an index is searched
 constexpr double restores_share = 0.6;       // of the runs without upgrades and definitions
 constexpr double lone_upgrades_share = 0.2;  // of the other runs, in which the nodes are only upgraded
@@ -437,6 +438,7 @@ void Run::all() {
   shape.register_groups = register_plan.groups;
   shape.spares = static_cast<uint32_t>(member_plan.spares());
   sim::FaultPlan faults = sim::FaultPlan::from(random_, 4s);
+  if (!has_planted_bug() && simulation_.stream(150).chance(sickness_share)) faults.sickness = 6s;
   if (member_plan.calm) faults = {};
   if (options_.defects.has(defect::trust_own_clock)) faults.wrong_clock = 2s;
   sim::SeededRandom purge_random = simulation_.stream(81);

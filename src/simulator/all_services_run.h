@@ -1,0 +1,50 @@
+// What the runs have in common that load all services of a cluster in three datacenters, without random faults.
+#pragma once
+
+#include "simulator/cluster.h"
+#include "simulator/run.h"
+
+namespace asterism::simulation {
+
+/// Each step returns false once the run has failed.
+class AllServicesRun {
+ public:
+  static constexpr uint32_t datacenter_count = 3;
+  static constexpr Duration step_limit = 300s;
+
+  virtual ~AllServicesRun() = default;
+  RunResult go();
+
+ protected:
+  /// Client K is in datacenter K. `between_datacenters` is the time one way.
+  AllServicesRun(const RunOptions& options, Duration between_datacenters);
+
+  /// What happens to the cluster, from begin_load() on.
+  virtual void play() = 0;
+
+  bool wait(const std::string& what, const std::function<bool()>& condition, Duration limit);
+  bool await(const std::string& what, size_t client, Task<void> task);
+  bool wait_until_formed();
+  /// Forms the cluster, starts the workloads, and lets them run for a while.
+  bool begin_load();
+  /// Each workload completes a further operation within the limit.
+  bool all_go_on(Duration limit);
+  /// Stops the workloads, and compares the cluster's content with what was acknowledged.
+  bool end_load();
+  void tell(std::string_view line) { simulation_.tell(sim::Simulation::no_machine, line); }
+  static std::string datacenter_name(size_t number) { return fmt::format("dc{}", number + 1); }
+
+  const RunOptions options_;
+  sim::Simulation simulation_;
+  sim::SeededRandom random_;
+  Verdict verdict_;
+  JournalChecker journal_{verdict_};
+  std::vector<std::unique_ptr<Workload>> workloads_;
+  std::unique_ptr<SimulatedCluster> cluster_;
+
+ private:
+  std::vector<NodePlace> choose_places(uint32_t nodes);
+  bool await_each(const char* what, Task<void> (Workload::*step)());
+};
+
+}  // namespace asterism::simulation
