@@ -47,3 +47,47 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} runs its work late. Its machine lacks processor time."}
+      - alert: AsterismNodeSick
+        expr: max by (job, node, reason) (asterism_node_sick) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.node }} is sick: {{ $labels.reason }}. See asterism status."}
+      - alert: AsterismSyncsSlow
+        expr: histogram_quantile(0.99, rate(asterism_wal_sync_seconds_bucket[5m])) > 0.25
+        for: 10m
+        labels: {severity: warning}
+        annotations: {summary: "The disk of {{ $labels.instance }} takes {{ $value }} s for some syncs."}
+      - alert: AsterismReplicasMissing
+        expr: min by (job, service) (asterism_service_groups_degraded) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $value }} groups of {{ $labels.service }} lack a replica. One more failure can stop them."}
+      - alert: AsterismElectionsFrequent
+        expr: rate(asterism_raft_elections_total[5m]) > 0.1
+        for: 15m
+        labels: {severity: warning}
+        annotations: {summary: "Groups on {{ $labels.instance }} keep losing their leaders."}
+      - alert: AsterismClockSkewed
+        expr: abs(asterism_clock_skew_seconds) > 1
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "The clock of {{ $labels.instance }} is off by {{ $value }} s. Synchronise it."}
+      - alert: AsterismOpenFilesRunOut
+        expr: asterism_open_files > 0.8 * asterism_open_files_limit
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} has {{ $value }} files and sockets open, which is near its limit."}
+      - alert: AsterismCertificateExpires
+        expr: asterism_certificate_expiry_timestamp_seconds - time() < 30 * 86400
+        labels: {severity: warning}
+        annotations: {summary: "The certificate of {{ $labels.instance }} expires within 30 days."}
+      - alert: AsterismQueueGrows
+        expr: max by (job) (asterism_queues_ready_max > 100000 and deriv(asterism_queues_ready_max[10m]) > 0)
+        for: 30m
+        labels: {severity: warning}
+        annotations: {summary: "A queue has {{ $value }} messages and keeps growing. See asterism queue list."}
+      - alert: AsterismConsumersFallBehind
+        expr: max by (job) (asterism_log_group_lag_max > 100000 and deriv(asterism_log_group_lag_max[10m]) > 0)
+        for: 30m
+        labels: {severity: warning}
+        annotations: {summary: "A consumer group is {{ $value }} records behind, and more and more. See asterism group list."}
