@@ -44,6 +44,14 @@ Task<Result<HttpResponse>> exchange(Network& network, HttpCall& call, std::uniqu
   co_return decoder.take();
 }
 
+/// A server of HTTP/1.1 need not say that it keeps the connection (RFC 9112 section 9.3).
+bool stays_open(const HttpResponse& response) {
+  if (const std::string* connection = response.header("Connection")) return *connection == "keep-alive";
+  // Any other body ends with its connection.
+  return response.status == 204 || response.header("Content-Length") != nullptr ||
+         response.header("Transfer-Encoding") != nullptr;
+}
+
 Task<Result<std::unique_ptr<Stream>>> connected(Network& network, const Address& to) {
   co_return co_await connect(network, to);
 }
@@ -65,8 +73,7 @@ Task<Result<HttpResponse>> HttpConnections::call(HttpCall call) {
   auto response = co_await with_timeout(call.limit, exchange(network_, call, stream, true));
   // What has broken this connection has likely broken the others.
   if (!response) idle_.clear();
-  const std::string* connection = response ? response->header("Connection") : nullptr;
-  if (connection != nullptr && *connection == "keep-alive") idle_.push_back({std::move(stream), clock_.now()});
+  if (response && stays_open(*response)) idle_.push_back({std::move(stream), clock_.now()});
   co_return response;
 }
 

@@ -48,8 +48,8 @@ Result<WebUrl> parse_web_url(std::string_view text) {
   return WebUrl{std::move(url), parsed->has_userinfo() ? parsed->user() + ":" + parsed->password() : ""};
 }
 
-/// Connects if `stream` is null. HttpConnections cannot serve here: it drops the connection to a server that sends no
-/// "Connection: keep-alive", and servers of HTTP/1.1 need not send it.
+/// Connects if `stream` is null. HttpConnections cannot serve here: all its calls go to one server, and a redirect may
+/// lead to another.
 Task<Result<HttpResponse>> WebClient::exchange(std::unique_ptr<Stream> stream, const Url& to, Bytes head,
                                                size_t bytes_max) {
   if (!stream) {
