@@ -16,6 +16,7 @@ namespace {
 struct BackupOptions {
   std::string data = default_data_folder;
   std::string folder;
+  PlaceOptions place;
   size_t keep = 0;  // 0: all
   std::vector<uint32_t> deleted;
   bool is_new_cluster = false;
@@ -87,9 +88,10 @@ Result<BackupRetention> keep_newest(BackupFolder& folder, size_t count, std::spa
 }
 
 Status delete_backups(const BackupOptions& options) {
+  TRY(const BackupPlace place, BackupPlace::find(options.folder, options.place));
   // Opening it to write would create a mistyped folder.
-  TRY_STATUS(BackupFolder::open_to_read(options.folder));
-  TRY(BackupFolder folder, BackupFolder::open_to_write(options.folder));
+  TRY_STATUS(BackupFolder::open_to_read(place));
+  TRY(BackupFolder folder, BackupFolder::open_to_write(place));
   TRY_STATUS(folder.remove(options.deleted));
   if (options.json)
     print_line(boost::json::serialize(boost::json::object{{"deleted", boost::json::value_from(options.deleted)}}));
@@ -99,9 +101,10 @@ Status delete_backups(const BackupOptions& options) {
 }
 
 Status take_backup(const BackupOptions& options) {
+  TRY(const BackupPlace place, BackupPlace::find(options.folder, options.place));
   RealCore core;
   TRY(BackupClient client, BackupClient::open(core, options.data));
-  TRY(BackupFolder folder, BackupFolder::open_to_write(options.folder));
+  TRY(BackupFolder folder, BackupFolder::open_to_write(place));
   BackupRun run(core, client, folder, !options.json);
   bool interrupted = false;
   core.on_signals({SIGINT, SIGTERM}, [&](int) { interrupted = true; });
@@ -151,7 +154,8 @@ void print_listed(const BackupOptions& options, uint32_t number, const Result<Ba
 }
 
 Status list_backups(const BackupOptions& options) {
-  TRY(const BackupFolder folder, BackupFolder::open_to_read(options.folder));
+  TRY(const BackupPlace place, BackupPlace::find(options.folder, options.place));
+  TRY(const BackupFolder folder, BackupFolder::open_to_read(place));
   TRY(const std::vector<uint32_t> numbers, folder.numbers());
   if (numbers.empty()) return fail(ErrorCode::not_found, "no backup into {} has ended", options.folder);
   if (!options.json) print_line(dim(fmt::format("  {:>6}  {:<20}{:>10}  {}", "backup", "taken", "saved", "state")));
@@ -163,9 +167,14 @@ Status list_backups(const BackupOptions& options) {
     if (manifest && options.verify)
       if (const Status whole = verify_chunks(folder, *manifest, checked, bar); !whole) manifest = fail(whole.error());
     bar.clear();
+    // A bucket that does not answer is not damaged.
+    if (!manifest && manifest.error().code == ErrorCode::unavailable) return fail(manifest.error());
     print_listed(options, number, manifest);
     is_damaged |= !manifest;
   }
+  if (is_damaged && is_bucket_url(options.folder))
+    return fail(ErrorCode::corrupt,
+                "a backup is damaged: delete the damaged chunk, and the next backup copies it again");
   if (is_damaged) return fail(ErrorCode::corrupt, "a backup is damaged: the next one copies again what it needs of it");
   return {};
 }
@@ -186,8 +195,11 @@ std::string backup_help() {
 
 void add_backup(CLI::App& app, Chosen& chosen) {
   auto options = std::make_shared<BackupOptions>();
-  CLI::App* backup = app.add_subcommand("backup", "Save everything that the cluster holds into a folder");
-  backup->add_option("folder", options->folder, "A new or empty folder, or one with earlier backups")->required();
+  CLI::App* backup = app.add_subcommand("backup", "Save everything that the cluster holds into a folder or a bucket");
+  backup
+      ->add_option("folder", options->folder,
+                   "A new or empty folder, or one with earlier backups; or s3://BUCKET/PREFIX")
+      ->required();
   add_data_option(*backup, options->data);
   CLI::Option* keep = backup->add_option("--keep", options->keep,
                                          "After a complete backup, delete those before the newest N complete ones");
@@ -201,6 +213,7 @@ void add_backup(CLI::App& app, Chosen& chosen) {
   backup->add_flag("--new-cluster", options->is_new_cluster,
                    "Go on although the folder's backups are of another cluster");
   backup->add_flag("--json", options->json, "Print a line of JSON for each backup, and no progress");
+  add_place_options(*backup, options->place);
   backup->footer(backup_help());
   when_chosen(*backup, chosen, [options] {
     if (!options->deleted.empty()) return delete_backups(*options);

@@ -12,7 +12,6 @@ namespace asterism {
 
 namespace {
 
-constexpr const char *manifests_folder = "backups", *chunks_folder = "chunks", *manifest_ending = ".json";
 constexpr size_t hash_digits = 64;
 /// The disk reads so many while one is hashed and sent.
 constexpr size_t chunks_ahead = 16;
@@ -39,12 +38,17 @@ Result<BackupManifest::Part> parse_part(const boost::json::value& value) {
   return part;
 }
 
-/// A folder that is new, or the root of a new file system.
-Result<bool> is_empty_or_missing(const std::string& path) {
-  const auto names = list_folder(path);
-  if (!names && names.error().code == ErrorCode::not_found) return true;
-  if (!names) return fail(names.error());
-  return std::ranges::all_of(*names, [](const std::string& name) { return name == "lost+found"; });
+std::string manifest_file(uint32_t number) { return fmt::format("{}/{}.json", backup_manifests_folder, number); }
+
+std::string file_of_chunk_name(std::string_view name) {
+  return fmt::format("{}/{}/{}", backup_chunks_folder, name.substr(0, 2), name);
+}
+
+std::string_view last_part_of(std::string_view file) { return file.substr(file.rfind('/') + 1); }
+
+bool is_chunk_file(const std::string& file) {
+  const std::string_view name = last_part_of(file);
+  return is_chunk_hash(name) && file == file_of_chunk_name(name);
 }
 
 }  // namespace
@@ -104,103 +108,120 @@ Result<BackupManifest> BackupManifest::parse(BytesView text) {
   return manifest;
 }
 
-bool BackupFolder::is_at(const std::string& path) { return file_exists(path + "/" + chunks_folder); }
+BackupFolder::BackupFolder(const BackupPlace& place, std::unique_ptr<BackupStore> store)
+    : path_(place.path), store_(std::move(store)) {}
 
-Result<BackupFolder> BackupFolder::open_to_read(std::string path) {
-  if (!is_at(path)) return fail(ErrorCode::not_found, "{} holds no backup, or this user may not read it", path);
-  return BackupFolder(std::move(path));
+bool BackupFolder::is_at(const std::string& path) {
+  return is_bucket_url(path) || make_local_store(path)->contents() == BackupStore::Contents::backups;
 }
 
-Result<BackupFolder> BackupFolder::open_to_write(std::string path) {
-  TRY(const bool is_new, is_empty_or_missing(path));
-  if (!is_new && !is_at(path))
-    return fail(ErrorCode::invalid_argument, "{} holds other files: name a new or empty folder", path);
-  TRY_STATUS(make_folders(path));
-  TRY_STATUS(change_file_mode(path, 0077, 0));
-  TRY_STATUS(make_folders(path + "/" + chunks_folder));
-  TRY_STATUS(make_folders(path + "/" + manifests_folder));
-  auto lock = FileLock::acquire(path + "/lock");
-  if (!lock && lock.error().code == ErrorCode::already_exists)
-    return fail(ErrorCode::already_exists, "another backup into {} is running", path);
-  if (!lock) return fail(lock.error());
-  BackupFolder folder(std::move(path));
-  folder.lock_ = std::move(*lock);
+Result<BackupFolder> BackupFolder::open_to_read(const BackupPlace& place) {
+  TRY(std::unique_ptr<BackupStore> store, place.open_store());
+  const Result<BackupStore::Contents> contents = store->contents();
+  if (!contents && is_bucket_url(place.path)) return fail(contents.error());
+  if (!contents || *contents != BackupStore::Contents::backups)
+    return fail(ErrorCode::not_found, "{} holds no backup, or this user may not read it", place.path);
+  BackupFolder folder(place, std::move(store));
   return folder;
 }
 
-std::string BackupFolder::manifest_path(uint32_t number) const {
-  return fmt::format("{}/{}/{}{}", path_, manifests_folder, number, manifest_ending);
+Result<BackupFolder> BackupFolder::open_to_write(const BackupPlace& place) {
+  TRY(std::unique_ptr<BackupStore> store, place.open_store());
+  TRY(const BackupStore::Contents contents, store->contents());
+  if (contents == BackupStore::Contents::other_files)
+    return fail(ErrorCode::invalid_argument, "{} holds other files: name a new or empty folder", place.path);
+  TRY_STATUS(store->lock());
+  BackupFolder folder(place, std::move(store));
+  return folder;
 }
 
-std::string BackupFolder::chunk_path(const std::string& hash) const {
-  return fmt::format("{}/{}/{}/{}", path_, chunks_folder, hash.substr(0, 2), hash);
-}
+std::string BackupFolder::chunk_file(const std::string& hash) const { return file_of_chunk_name(hash); }
 
 Result<std::vector<uint32_t>> BackupFolder::numbers() const {
-  TRY(const std::vector<std::string> names, list_folder(path_ + "/" + manifests_folder));
+  TRY(const std::vector<std::string> files, store_->list(backup_manifests_folder));
   std::vector<uint32_t> found;
-  for (const std::string& name : names) {
+  for (const std::string& file : files) {
+    const std::string_view name = last_part_of(file);
     uint32_t number = 0;
     const auto read = std::from_chars(name.data(), name.data() + name.size(), number);
-    if (read.ec == std::errc() && name == std::to_string(number) + manifest_ending) found.push_back(number);
+    if (read.ec == std::errc() && file == manifest_file(number)) found.push_back(number);
   }
   std::ranges::sort(found);
   return found;
 }
 
 Result<BackupManifest> BackupFolder::read_manifest(uint32_t number) const {
-  const std::string file = manifest_path(number);
-  if (!file_exists(file))
+  const std::string file = manifest_file(number);
+  const Result<Bytes> text = store_->read(file, BackupManifest::bytes_max);
+  if (!text && text.error().code == ErrorCode::not_found)
     return fail(ErrorCode::not_found, "{0} has no backup {1}: asterism backup {0} --list shows all", path_, number);
-  TRY(const Bytes text, read_file(file, BackupManifest::bytes_max));
-  auto manifest = BackupManifest::parse(text);
-  if (!manifest) return fail(manifest.error().code, "{} cannot be used: {}", file, manifest.error().message);
+  if (!text) return fail(text.error());
+  auto manifest = BackupManifest::parse(*text);
+  if (!manifest) return fail(manifest.error().code, "{}/{} cannot be used: {}", path_, file, manifest.error().message);
   return manifest;
 }
 
 Result<Bytes> BackupFolder::read_chunk(const std::string& hash) const {
-  const std::string file = chunk_path(hash);
-  auto bytes = read_file(file, BackupChunker::bytes_max);
-  if (!bytes) return fail(ErrorCode::corrupt, "{} cannot be read: {}", file, bytes.error().message);
+  const std::string file = chunk_file(hash);
+  auto bytes = store_->read(file, BackupChunker::bytes_max);
+  if (!bytes && bytes.error().code == ErrorCode::not_found)
+    return fail(ErrorCode::corrupt, "{}/{} is missing", path_, file);
+  if (!bytes && bytes.error().code == ErrorCode::unavailable) return bytes;
+  if (!bytes) return fail(ErrorCode::corrupt, "{}/{} cannot be read: {}", path_, file, bytes.error().message);
   if (chunk_hash(*bytes) != hash)
-    return fail(ErrorCode::corrupt, "{} is damaged: its bytes do not match its name", file);
+    return fail(ErrorCode::corrupt, "{}/{} is damaged: its bytes do not match its name", path_, file);
   return bytes;
 }
 
+Status BackupFolder::begin_backup(uint32_t number) {
+  begun_number_ = number;
+  if (!is_bucket_url(path_)) return {};
+  TRY(std::vector<std::string> files, store_->list(backup_chunks_folder));
+  listed_chunks_.insert(std::make_move_iterator(files.begin()), std::make_move_iterator(files.end()));
+  return {};
+}
+
+bool BackupFolder::has_chunk(const std::string& hash) const {
+  ASSERT(begun_number_ != 0);
+  if (!is_bucket_url(path_)) return read_chunk(hash).has_value();
+  const std::string file = chunk_file(hash);
+  if (!listed_chunks_.contains(file)) return false;
+  const std::string_view name = last_part_of(file);
+  uint32_t first_byte = 0;
+  std::from_chars(name.data(), name.data() + 2, first_byte, 16);
+  const bool is_in_share = first_byte % bucket_reread_share == begun_number_ % bucket_reread_share;
+  return !is_in_share || read_chunk(hash).has_value();
+}
+
 Status BackupFolder::write_chunk(const std::string& hash, Buffer bytes) {
-  const std::string file = chunk_path(hash);
-  const std::string folder = file.substr(0, file.rfind('/'));
-  if (!file_exists(folder)) TRY_STATUS(make_folders(folder));
-  return write_file_unsynced(file, std::move(bytes));
+  return store_->write(chunk_file(hash), std::move(bytes));
 }
 
 Status BackupFolder::write_manifest(const BackupManifest& manifest) {
   const std::string text = manifest.to_text();
   if (text.size() > BackupManifest::bytes_max)
     return fail(ErrorCode::too_large, "the manifest has more than {} MiB", BackupManifest::bytes_max >> 20);
-  TRY_STATUS(sync_file_system(path_));
-  return write_file(manifest_path(manifest.number), text);
+  TRY_STATUS(store_->sync());
+  return store_->create(manifest_file(manifest.number), text);
 }
 
 Status BackupFolder::remove(const std::vector<uint32_t>& deleted) {
   TRY(std::vector<uint32_t> kept, numbers());
   for (const uint32_t number : deleted)
     if (std::erase(kept, number) == 0) return fail(ErrorCode::not_found, "{} has no backup {}", path_, number);
-  std::set<std::string> needed;
+  std::set<std::string> needed_hashes, needed_files;
   for (const uint32_t number : kept) {
     TRY(const BackupManifest manifest, read_manifest(number));
-    for (const BackupManifest::Part& part : manifest.parts) needed.insert(part.chunks.begin(), part.chunks.end());
+    for (const BackupManifest::Part& part : manifest.parts)
+      needed_hashes.insert(part.chunks.begin(), part.chunks.end());
   }
-  for (const uint32_t number : deleted) TRY_STATUS(remove_file(manifest_path(number)));
+  while (!needed_hashes.empty()) needed_files.insert(chunk_file(needed_hashes.extract(needed_hashes.begin()).value()));
+  for (const uint32_t number : deleted) TRY_STATUS(store_->remove(manifest_file(number)));
   // No manifest may come back after a loss of power and lack its chunks.
-  TRY_STATUS(sync_file_system(path_));
-  const std::string chunks = path_ + "/" + chunks_folder;
-  TRY(const std::vector<std::string> folders, list_folder(chunks));
-  for (const std::string& folder : folders) {
-    TRY(const std::vector<std::string> names, list_folder(chunks + "/" + folder));
-    for (const std::string& name : names)
-      if (is_chunk_hash(name) && !needed.contains(name)) TRY_STATUS(remove_file(chunks + "/" + folder + "/" + name));
-  }
+  TRY_STATUS(store_->sync());
+  TRY(const std::vector<std::string> files, store_->list(backup_chunks_folder));
+  for (const std::string& file : files)
+    if (is_chunk_file(file) && !needed_files.contains(file)) TRY_STATUS(store_->remove(file));
   return {};
 }
 

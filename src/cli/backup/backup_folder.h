@@ -1,4 +1,4 @@
-// The folder of `asterism backup`, format 1:
+// The folder of `asterism backup`, on this machine or in a bucket. Format 1:
 //
 //   backups/N.json       the manifest of backup N: a line of JSON, and a line "sha256 <hexadecimal digits>"
 //   chunks/XX/HASH       bytes, named by their SHA-256, of which XX is the beginning
@@ -10,6 +10,7 @@
 #include <map>
 #include <set>
 
+#include "cli/backup/backup_place.h"
 #include "engine/base/time.h"
 #include "engine/runtime/real/files.h"
 #include "front/service/backup_stream.h"
@@ -50,25 +51,37 @@ struct BackupManifest {
 /// The name of a chunk.
 std::string chunk_hash(BytesView bytes);
 
+/// Errors of all calls: also those of its BackupStore.
 class BackupFolder {
  public:
+  /// A backup into a bucket reads one in so many of the chunks that it finds there, and the next one the next share.
+  static constexpr uint32_t bucket_reread_share = 64;
+
+  /// For a bucket it does not look.
   static bool is_at(const std::string& path);
   /// Changes nothing. Errors: not_found.
-  static Result<BackupFolder> open_to_read(std::string path);
-  /// Creates it if need be, closes it to other accounts, and locks it. Errors: invalid_argument if it holds other
-  /// files; already_exists if another command writes to it; io.
-  static Result<BackupFolder> open_to_write(std::string path);
+  static Result<BackupFolder> open_to_read(const BackupPlace& place);
+  /// Creates it if need be, and locks it. Errors: invalid_argument if it holds other files; already_exists if another
+  /// command writes to it.
+  static Result<BackupFolder> open_to_write(const BackupPlace& place);
 
   const std::string& path() const { return path_; }
   /// Ascending.
   Result<std::vector<uint32_t>> numbers() const;
-  /// Errors: not_found, corrupt, unsupported, io.
+  /// Errors: not_found, corrupt, unsupported.
   Result<BackupManifest> read_manifest(uint32_t number) const;
   /// Errors: corrupt, naming the file, also if it is missing.
   Result<Bytes> read_chunk(const std::string& hash) const;
-  void prefetch_chunk(const std::string& hash) const { prefetch_file(chunk_path(hash)); }
+  void prefetch_chunk(const std::string& hash) const { store_->prefetch(chunk_file(hash)); }
 
-  /// Errors of all that follow: no_space, io.
+  // All that follows needs open_to_write().
+
+  /// See BackupStore::keep_lock.
+  Status keep_lock() { return store_->keep_lock(); }
+  /// Comes before has_chunk().
+  Status begin_backup(uint32_t number);
+  /// Whether the chunk need not be copied. It is read and checked, in a bucket only if it is in this backup's share.
+  bool has_chunk(const std::string& hash) const;
   Status write_chunk(const std::string& hash, Buffer bytes);
   /// Makes the chunks durable, and then the manifest.
   Status write_manifest(const BackupManifest& manifest);
@@ -76,12 +89,13 @@ class BackupFolder {
   Status remove(const std::vector<uint32_t>& deleted);
 
  private:
-  explicit BackupFolder(std::string path) : path_(std::move(path)) {}
-  std::string manifest_path(uint32_t number) const;
-  std::string chunk_path(const std::string& hash) const;
+  BackupFolder(const BackupPlace& place, std::unique_ptr<BackupStore> store);
+  std::string chunk_file(const std::string& hash) const;
 
   std::string path_;
-  std::optional<FileLock> lock_;
+  std::unique_ptr<BackupStore> store_;
+  uint32_t begun_number_ = 0;
+  std::set<std::string> listed_chunks_;  // the files that a bucket had when that backup began
 };
 
 /// The records of a part, each chunk checked. The folder and the part must outlive it.

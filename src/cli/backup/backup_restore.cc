@@ -156,7 +156,8 @@ Task<Status> BackupRestore::check(std::vector<const Part*> parts, const RestoreR
 Task<Status> BackupRestore::begin() {
   progress_.choice.number = manifest_.number;
   progress_.taken_us = manifest_.taken_us;
-  progress_.folder = absolute_path(folder_.path()).value_or(folder_.path());
+  const std::string& path = folder_.path();
+  progress_.folder = is_bucket_url(path) ? path : absolute_path(path).value_or(path);
   CO_TRY(BackupMessage answer,
          co_await client_.call({{"do", "begin"}, {"restore", progress_.id()}, {"progress", progress_.to_json()}}));
   is_recorded_ = answer.head["recorded"] == true;

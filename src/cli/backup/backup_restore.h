@@ -19,7 +19,7 @@ struct BackupChoice {
 struct RestoreProgress {
   BackupChoice choice{};                // with the backup's number
   int64_t taken_us = 0;                 // of the backup
-  std::string folder{};                 // an absolute path on the command's machine
+  std::string folder{};                 // an absolute path on the command's machine, or a bucket
   uint32_t replicas = 0;                // see RestoreOptions
   std::vector<std::string> finished{};  // services
   std::string service{};                // that has begun and not finished; may be empty

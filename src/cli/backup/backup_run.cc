@@ -2,6 +2,7 @@
 
 #include <ranges>
 
+#include "engine/runtime/task_group.h"
 #include "front/command/ask_nodes.h"
 #include "front/service/request_parts.h"
 
@@ -33,8 +34,12 @@ bool has_open_restore(const boost::json::object& cluster) {
 Status BackupRun::read_backup_before(bool is_new_cluster) {
   TRY(const std::vector<uint32_t> numbers, folder_.numbers());
   manifest_.number = numbers.empty() ? 1 : numbers.back() + 1;
-  for (auto number = numbers.rbegin(); number != numbers.rend() && before_.number == 0; ++number)
-    before_ = folder_.read_manifest(*number).value_or(BackupManifest());
+  for (auto number = numbers.rbegin(); number != numbers.rend() && before_.number == 0; ++number) {
+    Result<BackupManifest> earlier = folder_.read_manifest(*number);
+    // A bucket that does not answer must not pass for an empty one.
+    if (!earlier && earlier.error().code == ErrorCode::unavailable) return fail(earlier.error());
+    before_ = std::move(earlier).value_or(BackupManifest());
+  }
   const bool shares_member = std::ranges::find_first_of(before_.members, manifest_.members) != before_.members.end();
   if (before_.number == 0 || shares_member || is_new_cluster) return {};
   return fail(ErrorCode::invalid_argument,
@@ -54,13 +59,24 @@ void BackupRun::note_lost_data() {
                                    service, before_.number));
 }
 
+/// The next write reports a lock that was lost.
+Task<void> BackupRun::keep_lock() {
+  while (true) {
+    co_await sleep_for(BackupStore::keep_lock_every);
+    (void)folder_.keep_lock();
+  }
+}
+
 Task<Status> BackupRun::run(bool is_new_cluster) {
+  TaskGroup beside(core_.executor());
+  beside.spawn(keep_lock());
   CO_TRY(const boost::json::object cluster, co_await client_.connect());
   manifest_.cluster = text_or_empty(cluster, "cluster");
   manifest_.members = texts_in(cluster, "members");
   not_built_ = texts_in(cluster, "not_built");
   manifest_.taken_us = core_.clock().wall_now().us;
   CO_TRY_STATUS(read_backup_before(is_new_cluster));
+  CO_TRY_STATUS(folder_.begin_backup(manifest_.number));
   // A service is saved before those that it refers to: a torrent before its files.
   const std::vector<std::string> services = texts_in(cluster, "services");
   for (const std::string& service : std::views::reverse(services)) CO_TRY_STATUS(co_await save_patiently(service));
@@ -172,9 +188,9 @@ Task<Status> BackupRun::save_part(BackupManifest::Part& part, int64_t node, Save
   }
 }
 
-/// Reads and checks a chunk the first time. So each backup mends what has been damaged in the folder.
+/// The folder checks a chunk the first time. So backups mend what has been damaged there.
 bool BackupRun::has_chunk(const std::string& hash) {
-  if (!checked_.contains(hash) && folder_.read_chunk(hash)) checked_.insert(hash);
+  if (!checked_.contains(hash) && folder_.has_chunk(hash)) checked_.insert(hash);
   return checked_.contains(hash);
 }
 

@@ -34,6 +34,7 @@ class BackupRun {
     std::vector<std::string> lacking, notes;
   };
 
+  Task<void> keep_lock();
   Status read_backup_before(bool is_new_cluster);
   void note_lost_data();
   Task<Status> save_patiently(std::string service);

@@ -20,6 +20,7 @@ struct RestoreArguments {
   RestoreOptions options;
   std::string consistency = "QUORUM";
   BackupChoice choice;
+  PlaceOptions place;
   std::map<std::string, std::string> items;  // of options such as --topic, by their service
   bool resumes = false, abandons = false;
 
@@ -150,7 +151,8 @@ const char* advice_after_failure(const BackupRestore& restore, bool resumes) {
 Status restore_backup(RestoreArguments given) {
   if (given.choice.replace || given.resumes) TRY_STATUS(check_all_up(given.options.data));
   RealCore core;
-  TRY(const BackupFolder folder, BackupFolder::open_to_read(given.options.folders.front()));
+  TRY(const BackupPlace place, BackupPlace::find(given.options.folders.front(), given.place));
+  TRY(const BackupFolder folder, BackupFolder::open_to_read(place));
   TRY(BackupClient client, BackupClient::open(core, given.options.data));
   RestoreProgress progress{.choice = given.choice, .replicas = given.options.replicas};
   if (given.resumes) {
@@ -206,6 +208,7 @@ int run_restore(RestoreArguments& given) {
     return abandoned ? 0 : 1;
   }
   for (const std::string& folder : given.options.folders) {
+    if (given.names_backup() && is_bucket_url(folder)) continue;
     if (const auto names = list_folder(folder); !names) {
       print_error(printable(fmt::format("{} is no folder of a backup or snapshot: {}", folder, names.error().message)));
       return 1;
@@ -256,7 +259,8 @@ void add_restore(CLI::App& app, Chosen& chosen) {
   RestoreOptions& options = given->options;
   CLI::App* restore =
       app.add_subcommand("restore", "Restore a backup, or a snapshot's tables, into a running cluster of any size");
-  restore->add_option("folder", options.folders, "The folder of asterism backup; or data/snapshots/NAME of each node");
+  restore->add_option("folder", options.folders,
+                      "The folder or bucket of asterism backup; or data/snapshots/NAME of each node");
   add_data_option(*restore, options.data, "The folder of the cluster to restore into");
   restore->add_option("--backup", given->choice.number, "The number of the backup, if not the newest")
       ->check(CLI::PositiveNumber);
@@ -279,6 +283,7 @@ void add_restore(CLI::App& app, Chosen& chosen) {
       ->capture_default_str();
   restore->add_flag("--json", options.json, "Print the outcome as one line of JSON, and no progress");
   add_resume_and_abandon(*restore, *given);
+  add_place_options(*restore, given->place);
   restore->footer(
       "Folders are only read, and checked before anything is written. A backup overwrites nothing without --replace.\n"
       "A snapshot is merged into the tables: every cell keeps its timestamp, so that newer data stays and restoring\n"

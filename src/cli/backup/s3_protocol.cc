@@ -1,0 +1,148 @@
+#include "cli/backup/s3_protocol.h"
+
+#include <fmt/ranges.h>
+
+#include <algorithm>
+
+#include "engine/base/calendar.h"
+#include "engine/base/digest.h"
+#include "engine/base/utf8.h"
+
+namespace asterism {
+namespace {
+
+constexpr std::string_view s3_scheme = "s3://", s3_algorithm = "AWS4-HMAC-SHA256";
+constexpr size_t s3_message_bytes_max = 300;
+
+/// "20130524T000000Z"
+std::string s3_time(WallTime time) {
+  std::string text = print_timestamp(time.us / 1000);
+  text.erase(text.find('.'));
+  std::erase(text, '-');
+  std::erase(text, ':');
+  return text + 'Z';
+}
+
+std::string s3_query(const S3Request& request) {
+  std::vector<std::string> pairs;
+  for (const auto& [name, value] : request.query) pairs.push_back(name + "=" + percent_encode(value));
+  return fmt::to_string(fmt::join(pairs, "&"));
+}
+
+std::string s3_signature(const S3Access& access, const std::string& day, const std::string& text) {
+  Bytes key = hmac_sha256("AWS4" + access.secret_key, day);
+  key = hmac_sha256(key, access.region);
+  key = hmac_sha256(key, "s3");
+  key = hmac_sha256(key, "aws4_request");
+  return to_hex(hmac_sha256(key, text));
+}
+
+std::string unescape_xml(BytesView text) {
+  static constexpr std::pair<std::string_view, char> entities[] = {
+      {"&amp;", '&'}, {"&lt;", '<'}, {"&gt;", '>'}, {"&quot;", '"'}, {"&#34;", '"'}, {"&apos;", '\''}, {"&#39;", '\''}};
+  std::string plain;
+  while (!text.empty()) {
+    const auto entity = std::ranges::find_if(entities, [&](const auto& each) { return text.starts_with(each.first); });
+    const bool is_escaped = entity != std::end(entities);
+    plain += is_escaped ? entity->second : text.front();
+    text.remove_prefix(is_escaped ? entity->first.size() : 1);
+  }
+  return plain;
+}
+
+/// The texts of all elements of that name. Those that S3 sends have no attributes and no children.
+std::vector<std::string> xml_texts(BytesView xml, std::string_view name) {
+  const std::string tag = fmt::format("<{}>", name);
+  std::vector<std::string> texts;
+  for (size_t at = xml.find(tag); at != BytesView::npos; at = xml.find(tag)) {
+    xml.remove_prefix(at + tag.size());
+    texts.push_back(unescape_xml(xml.substr(0, xml.find('<'))));
+  }
+  return texts;
+}
+
+std::string first_xml_text(BytesView xml, std::string_view name) {
+  const std::vector<std::string> texts = xml_texts(xml, name);
+  return texts.empty() ? "" : texts.front();
+}
+
+ErrorCode s3_error_code(int status, const std::string& code) {
+  if (status == 404) return ErrorCode::not_found;
+  if (status == 412) return ErrorCode::already_exists;
+  if (status == 401 || status == 403) return ErrorCode::unauthorized;
+  const bool is_busy = status == 429 || (status >= 500 && status != 501);
+  const bool was_cut = status == 408 || code == "RequestTimeout";
+  const bool has_raced = status == 409;  // with another conditional write
+  return is_busy || was_cut || has_raced ? ErrorCode::unavailable : ErrorCode::invalid_argument;
+}
+
+}  // namespace
+
+Result<S3Location> S3Location::parse(std::string_view url) {
+  const auto malformed = [] {
+    return fail(ErrorCode::invalid_argument,
+                "a bucket is written as s3://BUCKET or s3://BUCKET/PREFIX, with letters, digits and - _ . ~ = / only");
+  };
+  if (!url.starts_with(s3_scheme)) return malformed();
+  std::string path(url.substr(s3_scheme.size()));
+  if (!path.ends_with('/')) path += '/';
+  if (percent_encode(path, "/=") != path) return malformed();
+  // Servers and proxies would shorten such a path, and its signature would no longer fit.
+  for (const char* part : {"//", "/./", "/../"})
+    if (("/" + path).contains(part)) return malformed();
+  const size_t slash = path.find('/');
+  return S3Location{.bucket = path.substr(0, slash), .prefix = path.substr(slash + 1)};
+}
+
+HttpCall sign_s3_request(S3Request request, const Url& server, const S3Access& access, WallTime now) {
+  const std::string time = s3_time(now);
+  const std::string body_hash = to_hex(sha256(request.body));
+  request.headers["host"] = server.host;
+  request.headers["x-amz-content-sha256"] = body_hash;
+  request.headers["x-amz-date"] = time;
+  if (!access.session_token.empty()) request.headers["x-amz-security-token"] = access.session_token;
+
+  HttpCall call{.to = server.address, .host = server.host, .method = request.method, .body = Bytes(request.body)};
+  std::string header_lines, header_names;
+  for (const auto& [name, value] : request.headers) {
+    header_lines += name + ":" + value + "\n";
+    header_names += header_names.empty() ? name : ";" + name;
+    if (name != "host") call.headers.emplace_back(name, value);
+  }
+  const std::string path = percent_encode(request.path, "/");
+  const std::string query = s3_query(request);
+  call.target = query.empty() ? path : path + "?" + query;
+
+  const std::string canonical = fmt::format("{}\n{}\n{}\n{}\n{}\n{}", to_string(request.method), path, query,
+                                            header_lines, header_names, body_hash);
+  const std::string day = time.substr(0, time.find('T'));
+  const std::string scope = fmt::format("{}/{}/s3/aws4_request", day, access.region);
+  const std::string text = fmt::format("{}\n{}\n{}\n{}", s3_algorithm, time, scope, to_hex(sha256(canonical)));
+  call.headers.emplace_back(
+      "Authorization", fmt::format("{} Credential={}/{},SignedHeaders={},Signature={}", s3_algorithm, access.access_key,
+                                   scope, header_names, s3_signature(access, day, text)));
+  return call;
+}
+
+Result<S3Page> S3Page::parse(BytesView xml) {
+  // A listing that is taken for whole and is not would have the chunks of the missing manifests deleted.
+  const std::string is_truncated = first_xml_text(xml, "IsTruncated");
+  if (!xml.contains("</ListBucketResult>") || (is_truncated != "true" && is_truncated != "false"))
+    return fail(ErrorCode::corrupt, "the server's answer is no listing of S3");
+  S3Page page{.keys = xml_texts(xml, "Key")};
+  if (is_truncated == "false") return page;
+  page.next = first_xml_text(xml, "NextContinuationToken");
+  if (page.next.empty()) return fail(ErrorCode::corrupt, "the server's listing does not say where it goes on");
+  return page;
+}
+
+Error s3_refusal(const HttpResponse& response) {
+  // Other elements may repeat the request with its session token.
+  const std::string code = first_xml_text(response.body, "Code");
+  const std::string message = first_xml_text(response.body, "Message");
+  const std::string said = code.empty() ? std::string(http_reason(response.status)) : code + ": " + message;
+  return {s3_error_code(response.status, code),
+          fmt::format("the server answered {} {}", response.status, cut_utf8(said, s3_message_bytes_max))};
+}
+
+}  // namespace asterism
