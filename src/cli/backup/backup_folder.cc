@@ -4,6 +4,8 @@
 #include <charconv>
 
 #include "cli/backup/backup_client.h"
+#include "engine/base/base64.h"
+#include "engine/runtime/real/secret.h"
 #include "front/access/scram.h"
 #include "front/command/ask_nodes.h"
 #include "front/service/request_parts.h"
@@ -13,6 +15,7 @@ namespace asterism {
 namespace {
 
 constexpr size_t hash_digits = 64;
+constexpr std::string_view sealed_manifest_begin = R"({"format":2,)";
 /// The disk reads so many while one is hashed and sent.
 constexpr size_t chunks_ahead = 16;
 
@@ -21,6 +24,48 @@ bool is_chunk_hash(std::string_view text) {
 }
 
 std::string checksum_line(std::string_view json) { return "sha256 " + chunk_hash(json) + "\n"; }
+
+Result<boost::json::object> checked_object(BytesView text) {
+  const size_t end = text.find('\n');
+  const BytesView json = text.substr(0, end);
+  if (end == BytesView::npos || text.substr(end + 1) != checksum_line(json))
+    return fail(ErrorCode::corrupt, "its bytes do not match its checksum");
+  boost::json::error_code bad;
+  boost::json::value value = boost::json::parse(json, bad);
+  if (bad || !value.is_object()) return fail(ErrorCode::corrupt, "it is no JSON object");
+  return std::move(value.get_object());
+}
+
+Bytes seal_with_new_salt(const BackupKey& key, const std::string& file, BytesView plain) {
+  return key.seal(file, plain, secret_bytes(BackupKey::salt_bytes));
+}
+
+std::string seal_manifest(const BackupKey& key, const std::string& file, BytesView text) {
+  const std::string sealed = to_base64(seal_with_new_salt(key, file, text));
+  const std::string json = fmt::format(R"({}"key":"{}","sealed":"{}"}})", sealed_manifest_begin, key.id(), sealed);
+  return json + "\n" + checksum_line(json);
+}
+
+/// The checksum comes first, so that damage is not taken for a wrong key.
+Result<BackupManifest> open_manifest(const std::optional<BackupKey>& key, const std::string& file, BytesView text) {
+  if (!text.starts_with(sealed_manifest_begin)) {
+    Result<BackupManifest> plain = BackupManifest::parse(text);
+    // Anybody who can write to the folder could have made it.
+    if (plain && key)
+      return fail(ErrorCode::unauthorized, "it is not encrypted: leave the key out, or name a new folder");
+    return plain;
+  }
+  TRY(const boost::json::object envelope, checked_object(text));
+  if (!key) return fail(ErrorCode::unauthorized, "it is encrypted: give its key with --key-file FILE");
+  if (const std::string id = text_or_empty(envelope, "key"); id != key->id())
+    return fail(ErrorCode::unauthorized,
+                "it is encrypted with another key: its key has the id {}, and the given one {}", id, key->id());
+  Bytes sealed;
+  if (!from_base64(text_or_empty(envelope, "sealed"), sealed, BackupManifest::bytes_max))
+    return fail(ErrorCode::corrupt, "its sealed text is malformed");
+  TRY(const Bytes opened, key->open(file, sealed));
+  return BackupManifest::parse(opened);
+}
 
 Result<BackupManifest::Part> parse_part(const boost::json::value& value) {
   if (!value.is_object()) return fail(ErrorCode::corrupt, "a part is malformed");
@@ -87,14 +132,7 @@ std::string BackupManifest::to_text() const {
 }
 
 Result<BackupManifest> BackupManifest::parse(BytesView text) {
-  const size_t end = text.find('\n');
-  const BytesView json = text.substr(0, end);
-  if (end == BytesView::npos || text.substr(end + 1) != checksum_line(json))
-    return fail(ErrorCode::corrupt, "its bytes do not match its checksum");
-  boost::json::error_code bad;
-  const boost::json::value value = boost::json::parse(json, bad);
-  if (bad || !value.is_object()) return fail(ErrorCode::corrupt, "it is no JSON object");
-  const boost::json::object& object = value.get_object();
+  TRY(const boost::json::object object, checked_object(text));
   if (number_or_zero(object, "format") != format) return fail(ErrorCode::unsupported, "a later release has written it");
   BackupManifest manifest{.number = static_cast<uint32_t>(number_or_zero(object, "number")),
                           .cluster = text_or_empty(object, "cluster"),
@@ -109,7 +147,7 @@ Result<BackupManifest> BackupManifest::parse(BytesView text) {
 }
 
 BackupFolder::BackupFolder(const BackupPlace& place, std::unique_ptr<BackupStore> store)
-    : path_(place.path), store_(std::move(store)) {}
+    : path_(place.path), key_(place.key), store_(std::move(store)) {}
 
 bool BackupFolder::is_at(const std::string& path) {
   return is_bucket_url(path) || make_local_store(path)->contents() == BackupStore::Contents::backups;
@@ -122,6 +160,7 @@ Result<BackupFolder> BackupFolder::open_to_read(const BackupPlace& place) {
   if (!contents || *contents != BackupStore::Contents::backups)
     return fail(ErrorCode::not_found, "{} holds no backup, or this user may not read it", place.path);
   BackupFolder folder(place, std::move(store));
+  TRY_STATUS(folder.check_key());
   return folder;
 }
 
@@ -132,10 +171,26 @@ Result<BackupFolder> BackupFolder::open_to_write(const BackupPlace& place) {
     return fail(ErrorCode::invalid_argument, "{} holds other files: name a new or empty folder", place.path);
   TRY_STATUS(store->lock());
   BackupFolder folder(place, std::move(store));
+  TRY_STATUS(folder.check_key());
   return folder;
 }
 
-std::string BackupFolder::chunk_file(const std::string& hash) const { return file_of_chunk_name(hash); }
+/// Damaged manifests say nothing of the key.
+Status BackupFolder::check_key() const {
+  TRY(const std::vector<uint32_t> all, numbers());
+  Status outcome;
+  for (auto number = all.rbegin(); number != all.rend(); ++number) {
+    const Result<BackupManifest> manifest = read_manifest(*number);
+    if (manifest) return {};
+    if (manifest.error().code == ErrorCode::unavailable) return fail(manifest.error());
+    if (manifest.error().code == ErrorCode::unauthorized) outcome = fail(manifest.error());
+  }
+  return outcome;
+}
+
+std::string BackupFolder::chunk_file(const std::string& hash) const {
+  return file_of_chunk_name(key_ ? key_->chunk_name(hash) : hash);
+}
 
 Result<std::vector<uint32_t>> BackupFolder::numbers() const {
   TRY(const std::vector<std::string> files, store_->list(backup_manifests_folder));
@@ -156,19 +211,20 @@ Result<BackupManifest> BackupFolder::read_manifest(uint32_t number) const {
   if (!text && text.error().code == ErrorCode::not_found)
     return fail(ErrorCode::not_found, "{0} has no backup {1}: asterism backup {0} --list shows all", path_, number);
   if (!text) return fail(text.error());
-  auto manifest = BackupManifest::parse(*text);
+  auto manifest = open_manifest(key_, file, *text);
   if (!manifest) return fail(manifest.error().code, "{}/{} cannot be used: {}", path_, file, manifest.error().message);
   return manifest;
 }
 
 Result<Bytes> BackupFolder::read_chunk(const std::string& hash) const {
   const std::string file = chunk_file(hash);
-  auto bytes = store_->read(file, BackupChunker::bytes_max);
+  auto bytes = store_->read(file, BackupChunker::bytes_max + BackupKey::overhead_bytes);
   if (!bytes && bytes.error().code == ErrorCode::not_found)
     return fail(ErrorCode::corrupt, "{}/{} is missing", path_, file);
   if (!bytes && bytes.error().code == ErrorCode::unavailable) return bytes;
   if (!bytes) return fail(ErrorCode::corrupt, "{}/{} cannot be read: {}", path_, file, bytes.error().message);
-  if (chunk_hash(*bytes) != hash)
+  if (key_) bytes = key_->open(file, *bytes);
+  if (!bytes || chunk_hash(*bytes) != hash)
     return fail(ErrorCode::corrupt, "{}/{} is damaged: its bytes do not match its name", path_, file);
   return bytes;
 }
@@ -194,15 +250,19 @@ bool BackupFolder::has_chunk(const std::string& hash) const {
 }
 
 Status BackupFolder::write_chunk(const std::string& hash, Buffer bytes) {
-  return store_->write(chunk_file(hash), std::move(bytes));
+  const std::string file = chunk_file(hash);
+  if (key_) bytes = seal_with_new_salt(*key_, file, bytes);
+  return store_->write(file, std::move(bytes));
 }
 
 Status BackupFolder::write_manifest(const BackupManifest& manifest) {
-  const std::string text = manifest.to_text();
+  const std::string file = manifest_file(manifest.number);
+  std::string text = manifest.to_text();
+  if (key_ && text.size() <= BackupManifest::bytes_max) text = seal_manifest(*key_, file, text);
   if (text.size() > BackupManifest::bytes_max)
     return fail(ErrorCode::too_large, "the manifest has more than {} MiB", BackupManifest::bytes_max >> 20);
   TRY_STATUS(store_->sync());
-  return store_->create(manifest_file(manifest.number), text);
+  return store_->create(file, text);
 }
 
 Status BackupFolder::remove(const std::vector<uint32_t>& deleted) {

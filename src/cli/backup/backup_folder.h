@@ -4,6 +4,9 @@
 //   chunks/XX/HASH       bytes, named by their SHA-256, of which XX is the beginning
 //   lock                 held by the command that writes
 //
+// Format 2 is that of an encrypted folder. The JSON of a manifest is {"format":2,"key":ID,"sealed":BASE64}, with the
+// sealed text of format 1. Chunks are sealed, and named by BackupKey::chunk_name.
+//
 // A manifest is written when all its chunks are durable. Any other chunk may be damaged, so each is checked before use.
 #pragma once
 
@@ -48,7 +51,7 @@ struct BackupManifest {
   bool operator==(const BackupManifest&) const = default;
 };
 
-/// The name of a chunk.
+/// As manifests name a chunk.
 std::string chunk_hash(BytesView bytes);
 
 /// Errors of all calls: also those of its BackupStore.
@@ -59,16 +62,16 @@ class BackupFolder {
 
   /// For a bucket it does not look.
   static bool is_at(const std::string& path);
-  /// Changes nothing. Errors: not_found.
+  /// Changes nothing. Errors: not_found; unauthorized if the place's key, or its lack of one, fits no backup.
   static Result<BackupFolder> open_to_read(const BackupPlace& place);
   /// Creates it if need be, and locks it. Errors: invalid_argument if it holds other files; already_exists if another
-  /// command writes to it.
+  /// command writes to it; unauthorized as above.
   static Result<BackupFolder> open_to_write(const BackupPlace& place);
 
   const std::string& path() const { return path_; }
   /// Ascending.
   Result<std::vector<uint32_t>> numbers() const;
-  /// Errors: not_found, corrupt, unsupported.
+  /// Errors: not_found, corrupt, unsupported; unauthorized if the key does not fit.
   Result<BackupManifest> read_manifest(uint32_t number) const;
   /// Errors: corrupt, naming the file, also if it is missing.
   Result<Bytes> read_chunk(const std::string& hash) const;
@@ -90,9 +93,11 @@ class BackupFolder {
 
  private:
   BackupFolder(const BackupPlace& place, std::unique_ptr<BackupStore> store);
+  Status check_key() const;
   std::string chunk_file(const std::string& hash) const;
 
   std::string path_;
+  std::optional<BackupKey> key_;
   std::unique_ptr<BackupStore> store_;
   uint32_t begun_number_ = 0;
   std::set<std::string> listed_chunks_;  // the files that a bucket had when that backup began

@@ -2,12 +2,14 @@
 
 #include <CLI/CLI.hpp>
 
+#include "engine/runtime/real/files.h"
 #include "engine/runtime/real/process.h"
 
 namespace asterism {
 namespace {
 
 constexpr const char* default_s3_region = "us-east-1";
+constexpr const char* backup_key_variable = "ASTERISM_BACKUP_KEY";
 
 /// The option, or else the first of the variables that is not empty.
 std::string option_or_variable(const std::string& option, std::initializer_list<const char*> variables) {
@@ -34,9 +36,28 @@ Result<S3Access> find_s3_access(const PlaceOptions& options) {
   return access;
 }
 
+Result<std::optional<BackupKey>> find_backup_key(const std::string& file) {
+  std::optional<std::string> text = environment(backup_key_variable);
+  if (!file.empty()) {
+    const Result<Bytes> content = read_file(file);
+    if (!content) return fail(ErrorCode::invalid_argument, "the key cannot be read: {}", content.error().message);
+    text = *content;
+  }
+  // An empty variable is an error too: a script that failed to fetch its key must not write a plain backup.
+  if (!text) return std::nullopt;
+  const Result<BackupKey> key = BackupKey::parse(*text);
+  if (!key) return fail(key.error().code, "{}: {}", file.empty() ? backup_key_variable : file, key.error().message);
+  return std::optional(*key);
+}
+
 }  // namespace
 
 void add_place_options(CLI::App& command, PlaceOptions& options) {
+  command
+      .add_option("--key-file", options.key_file,
+                  "The backups are encrypted with this key, from: openssl rand -hex 32 (ASTERISM_BACKUP_KEY)")
+      ->check([](const std::string& file) { return file.empty() ? "the name is empty" : std::string(); })
+      ->type_name("FILE");
   constexpr const char* group = "A bucket (with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY)";
   command.add_option("--s3-endpoint", options.endpoint, "The server, if it is not Amazon's (AWS_ENDPOINT_URL)")
       ->type_name("URL")
@@ -49,6 +70,7 @@ void add_place_options(CLI::App& command, PlaceOptions& options) {
 
 Result<BackupPlace> BackupPlace::find(std::string path, const PlaceOptions& options) {
   BackupPlace place{.path = std::move(path)};
+  TRY(place.key, find_backup_key(options.key_file));
   if (is_bucket_url(place.path)) {
     TRY(place.s3, find_s3_access(options));
   } else if (!options.endpoint.empty() || !options.region.empty() || !options.authority.empty()) {

@@ -37,7 +37,8 @@ Status choose_item(RestoreArguments& given) {
     if (const auto item = items.find(std::string(service.name)); item != items.end())
       item->second.insert(0, service.backup.item_prefix);
   if (!given.names_backup()) {
-    if (items.empty() && choice.service.empty() && choice.number == 0 && !choice.replace && !given.resumes) return {};
+    const bool chooses = !items.empty() || !choice.service.empty() || choice.number != 0;
+    if (!chooses && !choice.replace && !given.resumes && given.place.key_file.empty()) return {};
     return fail(ErrorCode::invalid_argument, "{} is no folder of asterism backup, which the options given are for",
                 options.folders.front());
   }
@@ -148,11 +149,17 @@ const char* advice_after_failure(const BackupRestore& restore, bool resumes) {
                              : "nothing was restored";
 }
 
+Result<BackupFolder> open_restored_folder(const RestoreArguments& given) {
+  TRY(const BackupPlace place, BackupPlace::find(given.options.folders.front(), given.place));
+  Result<BackupFolder> folder = BackupFolder::open_to_read(place);
+  if (!folder) return fail(folder.error().code, "{}; nothing was restored", folder.error().message);
+  return folder;
+}
+
 Status restore_backup(RestoreArguments given) {
   if (given.choice.replace || given.resumes) TRY_STATUS(check_all_up(given.options.data));
   RealCore core;
-  TRY(const BackupPlace place, BackupPlace::find(given.options.folders.front(), given.place));
-  TRY(const BackupFolder folder, BackupFolder::open_to_read(place));
+  TRY(const BackupFolder folder, open_restored_folder(given));
   TRY(BackupClient client, BackupClient::open(core, given.options.data));
   RestoreProgress progress{.choice = given.choice, .replicas = given.options.replicas};
   if (given.resumes) {
