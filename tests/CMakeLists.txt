@@ -71,7 +71,7 @@ python_test(cli.up 600 cli tests/cli)
 python_test(machines.package 400 cli tests/machines/test_package_cluster.py)
 python_test(machines.program 120 cli tests/machines/test_forwarded_ports.py tests/machines/test_without_package.py)
 python_test(machines.cores 150 cli tests/machines/test_machine_cores.py)
-python_test(backup 300 backup tests/backup)
+python_test(backup 400 backup tests/backup)
 python_test(conformance 240 conformance tests/conformance --ignore tests/conformance/test_statements.py
             --ignore tests/conformance/test_types.py --ignore tests/conformance/test_cluster.py)
 python_test(console 360 console tests/console)

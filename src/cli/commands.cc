@@ -25,6 +25,7 @@ void add_commands(CLI::App& app, Chosen& chosen) {
   set_help_format(app);
   add_cluster_commands(app, chosen);
   add_backup(app, chosen);
+  add_backup_schedule(app, chosen);
   add_restore(app, chosen);
   DemoParts demo;
   add_tables_commands(app, chosen, demo);

@@ -68,11 +68,13 @@ std::vector<Problem> Backups::problems() const {
                              number_or_zero(progress, "backup"), service.empty() ? "" : " (it is at " + service + ")",
                              text_or_empty(progress, "folder"))});
   }
+  if (std::optional<Problem> scheduled = scheduler_.problem()) problems.push_back(std::move(*scheduled));
   return problems;
 }
 
 void Backups::stop() {
   stopped_ = true;
+  scheduler_.stop();
   tasks_.cancel();
   for (auto& [id, open] : sessions_) open.session->cancel();
   sessions_.clear();
@@ -113,6 +115,8 @@ Task<Result<BackupMessage>> Backups::carry_out(BackupMessage request) {
   if (stopped_) co_return fail(ErrorCode::unavailable, "the node is stopping");
   if (action == "services") co_return list_services();
   if (action == "begin" || action == "advance") co_return co_await record_progress(std::move(request.head));
+  if (action == "scheduled") co_return BackupMessage{.head = scheduler_.describe()};
+  if (action == "schedule" || action == "unschedule") co_return co_await change_schedule(std::move(request));
   if (action != "plan") co_return open(request.head);
   CO_TRY(ServiceBackup* const service, find_service(request.head));
   co_return co_await plan(*service);
@@ -136,6 +140,16 @@ Task<Result<BackupMessage>> Backups::record_progress(boost::json::object request
   cancel_sessions_of(restore);
   if (is_recorded) CO_TRY_STATUS(co_await propose(OpenRestores::begin(restore, progress)));
   co_return BackupMessage{.head = {{"recorded", is_recorded}}};
+}
+
+Task<Result<BackupMessage>> Backups::change_schedule(BackupMessage request) {
+  if (request.head["do"] == "unschedule") {
+    CO_TRY_STATUS(co_await scheduler_.remove());
+  } else {
+    CO_TRY(BackupSchedule schedule, BackupSchedule::decode(request.payload));
+    CO_TRY_STATUS(co_await scheduler_.set(std::move(schedule)));
+  }
+  co_return BackupMessage{.head = scheduler_.describe()};
 }
 
 /// The session of an interrupted command would go on with the bytes that it has got.

@@ -16,6 +16,8 @@
 //   advance   restore, progress
 //   end       restore, abandons                          node, session
 //   write     node, session, last; a payload             taken (otherwise it must come again), ended, notes
+//   schedule  a BackupSchedule as the payload            BackupScheduler::describe()
+//   scheduled, unschedule                                likewise
 //
 // A restore's progress is an object of the command. Nodes read its members backup, folder and service for `status`.
 #pragma once
@@ -23,6 +25,7 @@
 #include <boost/json/object.hpp>
 
 #include "engine/cluster/health.h"
+#include "node/backup_scheduler.h"
 #include "node/backup_session.h"
 #include "node/cluster_backup.h"
 #include "node/open_restores.h"
@@ -56,16 +59,17 @@ class Backups {
   /// Of the payload of `write`: with its head it fits an ordinary HTTP request.
   static constexpr size_t write_bytes_max = 1000 << 10;
 
-  /// Registers its RPC handler and its metadata section. The arguments must outlive it.
+  /// Registers its RPC handler and its metadata sections. The arguments must outlive it.
   Backups(Member& member, const AccessState& access, std::string cluster_name);
 
   /// In the order in which services are restored. The backup must live until stop().
   void add(std::string service, ServiceBackup& backup);
   /// Errors: those of the services and of Rpc::call; corrupt; overloaded beyond sessions_max.
   Task<Result<Bytes>> call(BackupMessage request);
-  /// A warning for each restore that has not ended.
+  /// A warning for each restore that has not ended, and that of the scheduler.
   std::vector<Problem> problems() const;
-  /// Ends all sessions for good.
+  BackupScheduler& scheduler() { return scheduler_; }
+  /// Ends all sessions and the scheduler for good.
   void stop();
 
  private:
@@ -86,6 +90,7 @@ class Backups {
   Result<Task<Status>> work_of(const boost::json::object& request, BackupSession& session);
   Task<Status> propose(Bytes command);
   Task<Result<BackupMessage>> record_progress(boost::json::object request);
+  Task<Result<BackupMessage>> change_schedule(BackupMessage request);
   void cancel_sessions_of(BytesView restore);
   Task<Status> end_restore(Bytes restore, RestoreEnd end);
   Task<Result<BackupMessage>> read(boost::json::object request);
@@ -95,6 +100,7 @@ class Backups {
   Member& member_;
   const std::string cluster_name_;
   OpenRestores restores_;
+  BackupScheduler scheduler_{member_};
   UsersBackup users_;
   SettingsBackup settings_{member_};
   std::vector<std::pair<std::string, ServiceBackup*>> services_;

@@ -200,6 +200,8 @@ Task<Result<HttpResponse>> HttpFace::call_backups(HttpRequest request) {
   }
   if (action == "end" && message.head["abandons"] == true)
     operator_routes_->audit(request, "ABANDON RESTORE", Status());
+  if (action == "schedule" || action == "unschedule")
+    operator_routes_->audit(request, action == "schedule" ? "SET BACKUP SCHEDULE" : "REMOVE BACKUP SCHEDULE", Status());
   CO_TRY(Bytes answer, co_await node_.backups().call(std::move(message)));
   co_return HttpResponse{200, {{"Content-Type", "application/octet-stream"}}, std::move(answer)};
 }

@@ -288,6 +288,8 @@ Task<Status> Node::start_all() {
   // Clients are not told of a node before it is a member, and it serves none.
   if (parts.member->cluster.nodes().contains(parts.config.id)) CO_TRY_STATUS(parts.listen_for_shards());
   parts.tasks.spawn(parts.serve_clients());
+  if (parts.ports.programs != nullptr)
+    parts.backups->scheduler().start(*parts.ports.programs, parts.config.data_folder);
   // Nobody watches a simulated node.
   if (parts.tuning.environment != nullptr) parts.tasks.spawn(parts.sample_traffic());
   for (const ServiceDescriptor& service : all_services()) {

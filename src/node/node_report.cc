@@ -38,6 +38,7 @@ void Node::report(MetricsPage& page) const {
   for (const auto& [name, each] : parts.services) each->report(page);
   parts.report_services(page);
   parts.report_sickness(page);
+  parts.backups->scheduler().report(page);
   const auto& log = parts.member->wal().counters();
   page.counter("asterism_wal_records_total", "Records in the write-ahead log.", log.records);
   page.counter("asterism_wal_syncs_total", "Syncs of the write-ahead log.", log.syncs);
@@ -133,6 +134,7 @@ std::string Node::status_json() {
   for (const auto& [keyspace, name] : parts.shard_service->scope_names())
     keyspaces[keyspace] = parts.member->cluster.shards_of(keyspace).size();
   status["shards"] = {{"total", parts.member->cluster.shards().size()}, {"keyspaces", std::move(keyspaces)}};
+  if (auto backup = parts.backups->scheduler().describe(); !backup.empty()) status["backup"] = std::move(backup);
   status["leaderless"] = leaderless();
   status["hints"] = parts.shard_service->repairs().hints_waiting;
   status["memory_bytes"] = parts.store->memory_bytes();

@@ -17,7 +17,7 @@ struct BackupOptions {
   std::string data = default_data_folder;
   std::string folder;
   PlaceOptions place;
-  size_t keep = 0;  // 0: all
+  KeepRule rule;
   std::vector<uint32_t> deleted;
   bool is_new_cluster = false;
   bool list = false, verify = false;
@@ -81,8 +81,8 @@ Status give_room_back(BackupFolder& folder, const Error& full) {
               full.message, folder.path());
 }
 
-Result<BackupRetention> keep_newest(BackupFolder& folder, size_t count, std::span<const std::string> not_built) {
-  TRY(BackupRetention retention, plan_retention(folder, count, not_built));
+Result<BackupRetention> apply_rule(BackupFolder& folder, KeepRule rule, std::span<const std::string> not_built) {
+  TRY(BackupRetention retention, plan_retention(folder, rule, not_built));
   TRY_STATUS(folder.remove(retention.deleted));
   return retention;
 }
@@ -113,9 +113,9 @@ Status take_backup(const BackupOptions& options) {
   if (!done) return fail(ErrorCode::closed, "interrupted: the same command again copies only what is still missing");
   if (!*done && done->error().code == ErrorCode::no_space) return give_room_back(folder, done->error());
   TRY_STATUS(*done);
-  const bool deletes = options.keep > 0 && run.manifest().lacking.empty();
+  const bool deletes = options.rule.deletes() && run.manifest().lacking.empty();
   const Result<BackupRetention> retention =
-      deletes ? keep_newest(folder, options.keep, run.not_built()) : BackupRetention();
+      deletes ? apply_rule(folder, options.rule, run.not_built()) : BackupRetention();
   print_backup(options, run, retention.value_or(BackupRetention()), core.executor().now() - begun);
   for (const std::string& what : run.manifest().lacking) print_error("not saved: " + printable(what));
   if (!run.manifest().lacking.empty())
@@ -182,7 +182,8 @@ Status list_backups(const BackupOptions& options) {
 std::string backup_help() {
   std::string help =
       "Saves all services, users and settings of a running cluster, also while a minority of its nodes is down. Only\n"
-      "what the folder lacks is copied. asterism restore FOLDER brings it back into a cluster of any size.\n";
+      "what the folder lacks is copied. asterism restore FOLDER brings it back into a cluster of any size.\n"
+      "asterism backup-schedule has the cluster take backups by itself.\n";
   for (const ServiceDescriptor& service : all_services())
     if (!service.backup.left_out_because.empty())
       help += fmt::format("Left out are {}: {}.\n", service.name, service.backup.left_out_because);
@@ -201,15 +202,15 @@ void add_backup(CLI::App& app, Chosen& chosen) {
                    "A new or empty folder, or one with earlier backups; or s3://BUCKET/PREFIX")
       ->required();
   add_data_option(*backup, options->data);
-  CLI::Option* keep = backup->add_option("--keep", options->keep,
-                                         "After a complete backup, delete those before the newest N complete ones");
-  keep->check(CLI::Range(1, 1'000'000));
-  backup->add_flag("--list", options->list, "Take no backup: list those in the folder")->excludes(keep);
-  backup->add_flag("--verify", options->verify, "Take no backup: read and check those in the folder")->excludes(keep);
+  add_keep_options(*backup, options->rule);
+  backup->add_flag("--list", options->list, "Take no backup: list those in the folder")
+      ->excludes("--keep", "--keep-daily");
+  backup->add_flag("--verify", options->verify, "Take no backup: read and check those in the folder")
+      ->excludes("--keep", "--keep-daily");
   backup->add_option("--delete", options->deleted, "Take no backup: delete those with these numbers")
       ->delimiter(',')
       ->allow_extra_args(false)
-      ->excludes("--keep", "--list", "--verify");
+      ->excludes("--keep", "--keep-daily", "--list", "--verify");
   backup->add_flag("--new-cluster", options->is_new_cluster,
                    "Go on although the folder's backups are of another cluster");
   backup->add_flag("--json", options->json, "Print a line of JSON for each backup, and no progress");

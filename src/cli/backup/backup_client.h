@@ -8,7 +8,7 @@ namespace asterism {
 
 class BackupClient {
  public:
-  /// Errors: those of BackupNodes::open.
+  /// `data` may also be the folder of one node, which alone is asked then. Errors: those of BackupNodes::open.
   static Result<BackupClient> open(RealCore& core, const std::string& data);
 
   /// Chooses the first node that answers the request `services`, and returns its answer. Errors: those of call().

@@ -4,12 +4,12 @@
 
 #include "engine/runtime/real/files.h"
 #include "engine/runtime/real/process.h"
+#include "node/backup_schedule.h"
 
 namespace asterism {
 namespace {
 
 constexpr const char* default_s3_region = "us-east-1";
-constexpr const char* backup_key_variable = "ASTERISM_BACKUP_KEY";
 
 /// The option, or else the first of the variables that is not empty.
 std::string option_or_variable(const std::string& option, std::initializer_list<const char*> variables) {
@@ -77,6 +77,18 @@ Result<BackupPlace> BackupPlace::find(std::string path, const PlaceOptions& opti
     return fail(ErrorCode::invalid_argument, "the options of S3 are for a bucket: write it as s3://BUCKET/PREFIX");
   }
   return place;
+}
+
+std::map<std::string, std::string> BackupPlace::variables() const {
+  std::map<std::string, std::string> all{{"AWS_ENDPOINT_URL", s3.endpoint},
+                                         {"AWS_REGION", s3.region},
+                                         {"AWS_CA_BUNDLE", s3.authority},
+                                         {"AWS_ACCESS_KEY_ID", s3.access_key},
+                                         {"AWS_SECRET_ACCESS_KEY", s3.secret_key},
+                                         {"AWS_SESSION_TOKEN", s3.session_token},
+                                         {backup_key_variable, key ? key->text() : ""}};
+  std::erase_if(all, [](const auto& each) { return each.second.empty(); });
+  return all;
 }
 
 Result<std::unique_ptr<BackupStore>> BackupPlace::open_store() const {

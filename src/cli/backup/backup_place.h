@@ -25,6 +25,8 @@ struct BackupPlace {
 
   /// Options override the variables. Errors: invalid_argument, saying what is missing.
   static Result<BackupPlace> find(std::string path, const PlaceOptions& options);
+  /// With these variables and no options, find() gives this place. They have its secrets.
+  std::map<std::string, std::string> variables() const;
   /// Changes nothing. Errors: invalid_argument.
   Result<std::unique_ptr<BackupStore>> open_store() const;
 };

@@ -1,4 +1,4 @@
-// The commands `backup` and `restore`.
+// The commands `backup`, `backup-schedule` and `restore`.
 #pragma once
 
 #include "front/command/command.h"
@@ -6,6 +6,7 @@
 namespace asterism {
 
 void add_backup(CLI::App& app, Chosen& chosen);
+void add_backup_schedule(CLI::App& app, Chosen& chosen);
 void add_restore(CLI::App& app, Chosen& chosen);
 
 }  // namespace asterism

@@ -94,6 +94,7 @@ void print_json(const std::vector<NodeAnswer>& answers, const std::vector<Servic
     status["feature_level"] = *level;
   if (const boost::json::value* settings = fresh ? fresh->if_contains("settings") : nullptr)
     status["settings"] = *settings;
+  if (const boost::json::value* backup = fresh ? fresh->if_contains("backup") : nullptr) status["backup"] = *backup;
   const std::string leader = metadata_leader(fresh);
   status["leaders"] = {{"metadata", leader.empty() ? boost::json::value(nullptr) : boost::json::value(leader)}};
   for (const char* list : {"errors", "warnings", "hot"}) status[list] = array_member(problems, list);
@@ -187,6 +188,8 @@ void print_table(const std::vector<NodeAnswer>& answers) {
     for (const auto& [name, count] : keyspaces->get_object())
       shards += fmt::format("; {} {}", printable({name.data(), name.size()}), boost::json::serialize(count));
   if (!shards.empty()) print_line(fmt::format("  {} {}", dim("shards"), shards));
+  if (const boost::json::value* backup = fresh->if_contains("backup"); backup && backup->is_object())
+    print_line(fmt::format("  {} {}", dim("backups"), text_member(backup->get_object(), "summary")));
 }
 
 /// The services, and below them the same columns for each node.

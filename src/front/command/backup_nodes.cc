@@ -1,7 +1,9 @@
 #include "front/command/backup_nodes.h"
 
 #include "engine/base/utf8.h"
+#include "engine/runtime/real/files.h"
 #include "front/command/ask_nodes.h"
+#include "front/command/node_tls.h"
 #include "front/command/output.h"
 #include "front/service/operator_routes.h"
 
@@ -31,11 +33,20 @@ Error refusal(const HttpResponse& response) {
   }
 }
 
+/// A scheduled backup names its node's own folder: the folders beside that one may be of other clusters.
+Result<std::vector<OpenedNode>> open_cluster_or_node(RealCore& core, const std::string& data) {
+  if (is_server_chosen() || !file_exists(data + "/node.toml")) return open_cluster(core, data);
+  std::vector<OpenedNode> alone(1);
+  TRY(alone.front().config, load_node_config(data));
+  TRY(alone.front().tls, asking_tls(core, alone.front().config));
+  return alone;
+}
+
 }  // namespace
 
 Result<std::unique_ptr<BackupNodes>> BackupNodes::open(RealCore& core, const std::string& data) {
   std::unique_ptr<BackupNodes> made(new BackupNodes());
-  TRY(made->nodes_, open_cluster(core, data));
+  TRY(made->nodes_, open_cluster_or_node(core, data));
   for (const OpenedNode& node : made->nodes_)
     made->connections_.emplace_back(node.tls ? *node.tls : core.network(), core.clock());
   return made;
