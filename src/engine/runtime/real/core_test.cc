@@ -5,6 +5,7 @@
 
 #include <thread>
 
+#include "engine/runtime/real/files.h"
 #include "engine/runtime/real/log_sink.h"
 #include "engine/runtime/real/test_core.h"
 
@@ -97,6 +98,20 @@ TEST_F(LogFileTest, KeepsTwoFilesAtMost) {
   for (int i = 0; i < 100; ++i) (*sink)->write(LogLevel::info, "test", "a line of the log");
   EXPECT_LE(std::filesystem::file_size(folder + "/log"), 1000u);
   EXPECT_LE(std::filesystem::file_size(folder + "/log.1"), 1000u);
+}
+
+TEST_F(RealCoreTest, ReadingWritesNoAccessTime) {
+  const std::string file = folder + "/read";
+  ASSERT_TRUE(write_file(file, "text"));
+  const timespec long_ago[] = {{.tv_sec = 1, .tv_nsec = 0}, {.tv_sec = 0, .tv_nsec = UTIME_OMIT}};
+  for (const std::string& path : {file, folder}) ASSERT_EQ(::utimensat(AT_FDCWD, path.c_str(), long_ago, 0), 0);
+  ASSERT_TRUE(read_file(file));
+  ASSERT_TRUE(list_folder(folder));
+  for (const std::string& path : {file, folder}) {
+    struct stat status{};
+    ASSERT_EQ(::stat(path.c_str(), &status), 0);
+    EXPECT_EQ(status.st_atime, 1) << path;
+  }
 }
 
 TEST_F(LogFileTest, AFileThatTakesNothingHoldsNoCaller) {

@@ -39,13 +39,20 @@ Descriptor::~Descriptor() {
 
 Descriptor duplicate_high(int descriptor) { return Descriptor(::fcntl(descriptor, F_DUPFD_CLOEXEC, 100)); }
 
+/// A read that updates the access time is a write, and waits for a disk that hangs. Only the owner may leave that out.
+static int open_without_access_time(const std::string& path, int flags) {
+  const int descriptor = retry([&] { return ::open(path.c_str(), flags | O_NOATIME, 0600); });
+  if (descriptor >= 0 || errno != EPERM) return descriptor;
+  return retry([&] { return ::open(path.c_str(), flags, 0600); });
+}
+
 Result<Descriptor> open_file(const std::string& path, OpenMode mode) {
   int flags = O_CLOEXEC;
   if (mode == OpenMode::read) flags |= O_RDONLY;
   if (mode == OpenMode::append) flags |= O_RDWR | O_APPEND;
   if (mode == OpenMode::reuse) flags |= O_RDWR;
   if (mode == OpenMode::create) flags |= O_RDWR | O_APPEND | O_CREAT | O_EXCL;
-  Descriptor descriptor(retry([&] { return ::open(path.c_str(), flags, 0600); }));
+  Descriptor descriptor(open_without_access_time(path, flags));
   if (descriptor.get() < 0) return failure("open " + path);
   struct stat status;
   if (::fstat(descriptor.get(), &status) == 0 && S_ISDIR(status.st_mode))
@@ -185,8 +192,13 @@ Status make_folder(const std::string& path) { return make_folder_with_mode(path,
 Status make_private_folder(const std::string& path) { return make_folder_with_mode(path, 0700); }
 
 Result<std::vector<DirectoryEntry>> list_entries(const std::string& path) {
-  std::unique_ptr<DIR, int (*)(DIR*)> folder(::opendir(path.c_str()), ::closedir);
-  if (!folder) return failure("list " + path);
+  const int descriptor = open_without_access_time(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  if (descriptor < 0) return failure("list " + path);
+  std::unique_ptr<DIR, int (*)(DIR*)> folder(::fdopendir(descriptor), ::closedir);
+  if (!folder) {
+    const Descriptor unused(descriptor);
+    return failure("list " + path);
+  }
   std::vector<DirectoryEntry> entries;
   while (true) {
     errno = 0;
