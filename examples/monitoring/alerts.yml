@@ -91,3 +91,13 @@ groups:
         for: 30m
         labels: {severity: warning}
         annotations: {summary: "A consumer group is {{ $value }} records behind, and more and more. See asterism group list."}
+      - alert: AsterismBackupFails
+        expr: max by (job) (asterism_backup_failures) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $value }} scheduled backups have failed in a row. See asterism backup-schedule show."}
+      - alert: AsterismBackupOverdue
+        expr: max by (job) (asterism_backup_overdue) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations: {summary: "The last complete backup is more than two intervals old."}

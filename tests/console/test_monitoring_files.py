@@ -38,6 +38,8 @@ TROUBLE = {
     "AsterismCertificateExpires": {r"asterism_certificate_expiry_timestamp_seconds\{": "86400+0"},
     "AsterismQueueGrows": {r"asterism_queues_ready_max\{": "200000+1000"},
     "AsterismConsumersFallBehind": {r"asterism_log_group_lag_max\{": "200000+1000"},
+    "AsterismBackupFails": {r"asterism_backup_failures\{": "0+1"},
+    "AsterismBackupOverdue": {r"asterism_backup_overdue\{": "1+0"},
 }
 
 
@@ -76,7 +78,7 @@ def certificate_sample(tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def samples(tmp_path_factory, certificate_sample):
-    """Of a healthy node whose cluster has a queue and a consumer group."""
+    """Of a healthy node whose cluster has a queue, a consumer group and a schedule of backups."""
     with Cluster(tmp_path_factory.mktemp("scraped") / "data", port_offset=OTHER_PORT_OFFSET) as cluster:
         channel = queues.confirming(cluster, 0)
         with channel.connection:
@@ -88,6 +90,7 @@ def samples(tmp_path_factory, certificate_sample):
         consumer = confluent_kafka.Consumer({"bootstrap.servers": bootstrap(cluster), "group.id": "readers"})
         consumer.commit(offsets=[confluent_kafka.TopicPartition("events", 0, 1)], asynchronous=False)
         consumer.close()
+        must(cluster, "backup-schedule", "set", cluster.data.parent / "backups", "--every", "1h", "--unencrypted")
 
         def complete():
             page = scrape(f"http://{cluster.nodes[0]['address']}:{cluster.nodes[0]['http']}/metrics") + [certificate_sample]
