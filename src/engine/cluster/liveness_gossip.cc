@@ -48,7 +48,7 @@ Result<Bytes> Liveness::answer_gossip(const RpcRequest& request) {
   refresh_own_rumour();
   ByteReader in(request.payload);
   const uint64_t life = in.varint(), received = in.varint();
-  TRY_STATUS(hear_rumours(in));
+  if (!rpc_.shunned().contains(request.from)) TRY_STATUS(hear_rumours(in));
   Bytes answer;
   ByteWriter out(answer);
   out.u8(is_gone_ && is_gone_(request.from) ? 1 : 0);

@@ -116,7 +116,8 @@ Member::Member(MemberPorts its_ports, MemberSetup setup)
     if (liveness.groups_of(node) == Liveness::Groups::recovering) host.report_unreachable(node);
     tell_host_of(node);
   });
-  liveness.on_removal([this](NodeId node) { return cluster.removed(node); }, [this] { leave(); });
+  const auto is_out = [this](NodeId node) { return cluster.removed(node) || rpc.shunned().contains(node); };
+  liveness.on_removal(is_out, [this] { leave(); });
 }
 
 Member::~Member() { stop(); }

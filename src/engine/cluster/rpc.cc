@@ -8,6 +8,7 @@
 #include "engine/base/retry.h"
 #include "engine/base/utf8.h"
 #include "engine/cluster/rpc_frame.h"
+#include "engine/cluster/rpc_methods.h"
 #include "engine/runtime/channel.h"
 #include "engine/runtime/io.h"
 #include "engine/runtime/timeout.h"
@@ -247,6 +248,11 @@ void Rpc::remove_peer(NodeId node) {
   forget_connections(node);
 }
 
+void Rpc::shun(NodeId node) {
+  ASSERT(node != options_.self);
+  if (shunned_.insert(node).second) forget_connections(node);
+}
+
 void Rpc::forget_connections(NodeId node) {
   for (const Lane lane : {Lane::data, Lane::heartbeats}) peers_.erase({node, lane});
 }
@@ -255,7 +261,7 @@ Rpc::Peer* Rpc::find_or_open(NodeId node, RpcPriority priority) {
   const Lane lane = priority == RpcPriority::heartbeat ? Lane::heartbeats : Lane::data;
   if (Peer* known = find(node, lane)) return known;
   const auto address = addresses_.find(node);
-  if (address == addresses_.end()) return nullptr;
+  if (address == addresses_.end() || shunned_.contains(node)) return nullptr;
   Peer& peer = *(peers_[{node, lane}] = std::make_unique<Peer>(node, lane, address->second, executor_));
   const ChargedTo no_service(executor_.meter(), 0);
   peer.tasks.spawn(peer_loop(peer));
@@ -328,6 +334,7 @@ template <class Payload>
 Task<Result<Bytes>> Rpc::call_peer(NodeId to, RpcMethod method, Payload payload, Instant deadline,
                                    RpcPriority priority) {
   Peer* peer = find_or_open(to, priority);
+  if (peer == nullptr && shunned_.contains(to)) co_return fail(ErrorCode::unavailable, "node {} is shunned", to);
   if (peer == nullptr) co_return fail(ErrorCode::not_found, "node {} is not known", to);
   const size_t size = payload_size(payload);
   if (size > RpcFrameDecoder::max_payload_bytes)
@@ -389,7 +396,13 @@ void Rpc::send_to_peer(NodeId to, RpcMethod method, Payload payload, RpcPriority
   peer->demand.wake_all();
 }
 
+static Task<Result<Bytes>> refuse_shunned() {
+  co_return fail(ErrorCode::unavailable, "the cluster was rescued without the calling node");
+}
+
 Task<Result<Bytes>> Rpc::dispatch(RpcMethod method, RpcRequest request) {
+  const bool is_ping = method == rpc_method::ping || method == rpc_method::gossip;
+  if (!is_ping && shunned_.contains(request.from)) return refuse_shunned();
   auto it = handlers_.find(method);
   if (it != handlers_.end()) {
     // A call of this node's own runs in the caller's task, and stays on its account.

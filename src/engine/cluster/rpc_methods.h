@@ -21,7 +21,9 @@ inline constexpr RpcMethod gossip = 13;              // a ping with rumours: liv
 inline constexpr RpcMethod metadata_fetch = 14;      // metadata_relay.h, as the next two
 inline constexpr RpcMethod metadata_barrier = 15;
 inline constexpr RpcMethod metadata_wait_below = 16;
-inline constexpr RpcMethod clock = 17;  // clock_watch.h
-inline constexpr RpcMethod links = 18;  // link_watch.h
+inline constexpr RpcMethod clock = 17;             // clock_watch.h
+inline constexpr RpcMethod links = 18;             // link_watch.h
+inline constexpr RpcMethod rescue_roll_call = 19;  // rescue.h, as the next one
+inline constexpr RpcMethod rescue_shun = 20;
 
 }  // namespace asterism::rpc_method
