@@ -70,6 +70,7 @@ set_property(TEST example APPEND PROPERTY ENVIRONMENT "ASTERISM=$<TARGET_FILE:ex
 python_test(cli.up 600 cli tests/cli)
 python_test(machines.package 400 cli tests/machines/test_package_cluster.py)
 python_test(machines.program 120 cli tests/machines/test_forwarded_ports.py tests/machines/test_without_package.py)
+python_test(machines.rescue 150 cli tests/machines/test_rescued_machine.py)
 python_test(machines.cores 150 cli tests/machines/test_machine_cores.py)
 python_test(backup 400 backup tests/backup)
 python_test(conformance 240 conformance tests/conformance --ignore tests/conformance/test_statements.py
@@ -173,6 +174,7 @@ python_test(fault.members 240 fault tests/fault/test_members.py)
 python_test(fault.replication_factor 120 fault tests/fault/test_replication_factor.py)
 python_test(fault.datacenters 120 fault tests/fault/test_datacenters.py)
 python_test(fault.emergencies 600 fault tests/fault/test_emergencies.py)
+python_test(fault.rescue 400 fault tests/fault/test_rescue.py)
 python_test(fault.balance 360 fault tests/fault/test_balance.py)
 # Its clients must keep one node busy for a third of a core, or their load does not count as one.
 set_tests_properties(fault.balance PROPERTIES RUN_SERIAL ON)

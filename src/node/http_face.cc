@@ -9,6 +9,7 @@
 #include "node/backups.h"
 #include "node/member_requests.h"
 #include "node/node_rpc.h"
+#include "node/rescue_request.h"
 
 namespace asterism {
 
@@ -176,6 +177,7 @@ HttpRouter HttpFace::routes(bool outside) {
     return recover_groups(node_, ports_.executor, std::move(request));
   };
   router.add(HttpMethod::post, "/recover", guarded(recover, true));
+  router.add(HttpMethod::post, "/rescue", guarded(rescue_handler(node_, ports_.executor), true));
   const auto balance = [this](HttpRequest) { return balance_page(node_, ports_.executor); };
   router.add(HttpMethod::get, "/balance", guarded(balance, false));
   const auto settings = [this](HttpRequest request) {

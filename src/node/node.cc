@@ -63,6 +63,7 @@ void Node::Parts::make_parts() {
   make_services();
   losses = std::make_unique<Losses>(member->cluster, *shard_service);
   member->metadata.state().add_section(Losses::section_name, *losses);
+  rescue = std::make_unique<Rescue>(*member);
   make_backups();
 }
 
@@ -266,6 +267,7 @@ Task<Status> Node::start_all() {
     CO_TRY_STATUS(parts.shard_service->start_replica(rebuilding));
   }
   parts.tasks.spawn(parts.watch_for_failure());
+  CO_TRY_STATUS(co_await parts.rescue->shun_marked());
   CO_TRY_STATUS(co_await parts.join());
   CO_TRY_STATUS(co_await parts.skip_needless_rebuild());
   {
@@ -341,6 +343,7 @@ Task<std::vector<std::pair<std::string, std::string>>> Node::verify_services(Ins
 
 ShardService& Node::shard_service() { return *parts_->shard_service; }
 Backups& Node::backups() { return *parts_->backups; }
+Rescue& Node::rescue() { return *parts_->rescue; }
 
 boost::json::object Node::load() const { return parts_->load_object(); }
 

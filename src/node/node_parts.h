@@ -8,6 +8,7 @@
 #include <boost/json.hpp>
 
 #include "engine/cluster/isolation.h"
+#include "engine/cluster/rescue.h"
 #include "engine/storage/marks.h"
 #include "front/service/neighbours.h"
 #include "front/service/service.h"
@@ -66,6 +67,7 @@ struct Node::Parts {
   std::unique_ptr<Member> member;
   AccessState access;
   std::unique_ptr<Losses> losses;
+  std::unique_ptr<Rescue> rescue;
   std::unique_ptr<Authenticator> authenticator;
   std::unique_ptr<HttpGuard> http_guard;
   LargeRequests large_requests{ports.executor, tuning.memory_bytes / 32};

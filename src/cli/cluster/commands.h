@@ -17,6 +17,7 @@ void add_rebalance(CLI::App& app, Chosen& chosen);
 void add_settings(CLI::App& app, Chosen& chosen);
 void add_verify(CLI::App& app, Chosen& chosen);
 void add_recover(CLI::App& app, Chosen& chosen);
+void add_rescue(CLI::App& app, Chosen& chosen);
 
 inline void add_cluster_commands(CLI::App& app, Chosen& chosen) {
   add_up(app, chosen);
@@ -31,6 +32,7 @@ inline void add_cluster_commands(CLI::App& app, Chosen& chosen) {
   add_settings(app, chosen);
   add_verify(app, chosen);
   add_recover(app, chosen);
+  add_rescue(app, chosen);
 }
 
 }  // namespace asterism

@@ -14,8 +14,8 @@ namespace asterism {
 
 /// What an operator can do while most voters of the metadata are down.
 inline constexpr const char* without_majority =
-    "the metadata has no majority: start its voters, or let them reach one another. If most are gone for good, no node "
-    "can be replaced: run asterism restore in a new cluster";
+    "the metadata has no majority: start its voters, or let them reach one another. If most are gone for good, run "
+    "asterism rescue";
 
 void add_member_commands(CLI::App& node, Chosen& chosen);
 
