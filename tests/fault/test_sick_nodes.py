@@ -115,6 +115,7 @@ def test_a_node_with_a_nearly_full_disk_steps_aside(small_disk):
             wait_until_all_say(cluster, f"n{leader + 1} is sick and has stepped aside: its disk is full or nearly full")
             assert health(cluster) == [503 if node == leader else 200 for node in range(3)]
             assert status(cluster)["nodes"][leader]["free_bytes"] < 32 << 20
+            assert f" MiB on n{leader + 1}\n" in must(cluster, "status")
             wait_until(lambda: keys.primary(cluster) != leader, 20, "another node to lead the keys")
             assert keys.connect(cluster, (leader + 1) % 3).set("second", 2)
         wait_until_all_are_well(cluster)

@@ -116,11 +116,18 @@ std::string age(std::optional<double> seconds) {
 
 std::string memory(std::optional<uint64_t> bytes) { return bytes ? fmt::format("{} MiB", *bytes >> 20) : "-"; }
 
-std::string free_disk(const NodeAnswer& answer) {
-  const boost::json::value* free = answer.status ? find_member(*answer.status, "load.free_bytes") : nullptr;
-  if (free == nullptr || !free->is_int64()) return "-";
-  const int64_t mib = free->get_int64() >> 20;
-  return mib < 10 << 10 ? fmt::format("{} MiB", mib) : fmt::format("{} GiB", mib >> 10);
+void print_least_free_disk(const std::vector<NodeAnswer>& answers) {
+  std::optional<std::pair<int64_t, std::string>> least;
+  for (const NodeAnswer& answer : answers) {
+    const boost::json::value* free = answer.status ? find_member(*answer.status, "load.free_bytes") : nullptr;
+    if (free == nullptr || !free->is_int64()) continue;
+    const int64_t mib = free->get_int64() >> 20;
+    if (!least || mib < least->first) least = {mib, answer.config.name};
+  }
+  if (!least) return;  // nodes of earlier versions do not tell
+  const auto& [mib, name] = *least;
+  const std::string amount = mib < 10 << 10 ? fmt::format("{} MiB", mib) : fmt::format("{} GiB", mib >> 10);
+  print_line(fmt::format("  {} {} on {}", dim("least free disk"), amount, name));
 }
 
 int64_t level_at(const boost::json::object& status, std::string_view which) {
@@ -141,8 +148,8 @@ void print_nodes(const std::vector<NodeAnswer>& answers) {
   // Racks are shown only if there are several.
   const bool racks = std::ranges::any_of(
       answers, [&](const NodeAnswer& answer) { return answer.config.place != answers.front().config.place; });
-  std::vector<std::vector<std::string>> rows{{"node", "state", racks ? "place" : "datacenter", "CQL", "HTTP", "process",
-                                              "up for", "memory", "disk free", "version"}};
+  std::vector<std::vector<std::string>> rows{
+      {"node", "state", racks ? "place" : "datacenter", "CQL", "HTTP", "process", "up for", "memory", "version"}};
   const bool has_cores = std::ranges::any_of(answers, [](const NodeAnswer& answer) { return !answer.further.empty(); });
   if (has_cores) rows.back().insert(rows.back().end() - 1, "cores");
   for (const NodeAnswer& answer : answers) {
@@ -152,8 +159,7 @@ void print_nodes(const std::vector<NodeAnswer>& answers) {
     rows.push_back({config.name, phase == "rebuilding" ? phase : state_word(answer, answers),
                     config.place.datacenter + (racks ? "/" + config.place.rack : ""), config.cql().to_string(),
                     http_url(config), answer.process ? std::to_string(answer.process->pid) : "-",
-                    age(number_member(answer, "uptime_s")), memory(resident(answer)), free_disk(answer),
-                    version.empty() ? "-" : version});
+                    age(number_member(answer, "uptime_s")), memory(resident(answer)), version.empty() ? "-" : version});
     if (has_cores) rows.back().insert(rows.back().end() - 1, std::to_string(answer.further.size() + 1));
   }
   constexpr size_t state_column = 1;
@@ -188,6 +194,7 @@ void print_table(const std::vector<NodeAnswer>& answers) {
     for (const auto& [name, count] : keyspaces->get_object())
       shards += fmt::format("; {} {}", printable({name.data(), name.size()}), boost::json::serialize(count));
   if (!shards.empty()) print_line(fmt::format("  {} {}", dim("shards"), shards));
+  print_least_free_disk(answers);
   if (const boost::json::value* backup = fresh->if_contains("backup"); backup && backup->is_object())
     print_line(fmt::format("  {} {}", dim("backups"), text_member(backup->get_object(), "summary")));
 }
