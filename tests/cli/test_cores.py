@@ -296,11 +296,11 @@ def test_without_a_majority_commands_advise_no_replacement(tmp_path):
             cql.keyspace(driver.connect(), "single", 1)
         for machine in 1, 2:
             cluster.kill(machine)
-        wait_until(lambda: "run asterism restore" in must(cluster, "status"), 10, "the advice")
+        wait_until(lambda: "run asterism rescue" in must(cluster, "status"), 10, "the advice")
         assert "node replace" not in must(cluster, "status")
         assert "the metadata has no majority" in refusal(cluster, "recover", "--lose-data")
         said = refusal(cluster, "node", "remove", "n3")
-        assert "run asterism restore" in said and "--lose-data" not in said
+        assert "run asterism rescue" in said and "--lose-data" not in said
 
 
 def test_fifteen_nodes_know_a_table_as_soon_as_it_is_made(tmp_path):
