@@ -4,6 +4,7 @@
 
 #include "engine/cluster/liveness.h"
 #include "engine/cluster/metadata_service.h"
+#include "engine/runtime/one_shot.h"
 
 namespace asterism {
 
