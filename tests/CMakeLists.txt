@@ -86,10 +86,16 @@ python_test(log.old_segments 240 log tests/log/test_old_segments.py)
 python_test(log.resources 90 log tests/log/test_resources.py -m "not long")
 python_test(queues.clients 200 queues tests/queues --ignore tests/queues/test_queue_faults.py
             --ignore tests/queues/test_amqp.py --ignore tests/queues/test_local_queues.py)
-python_test(queues.faults 200 queues tests/queues/test_queue_faults.py -m "not long")
+python_test(queues.faults 200 queues tests/queues/test_queue_faults.py -m "not long" -k "not written_twice")
+# A queue that fills slowly has its messages written once more.
+python_test(queues.backlog 100 queues tests/queues/test_queue_faults.py -k written_twice)
+set_tests_properties(queues.backlog PROPERTIES RUN_SERIAL ON)
 python_test(keys.clients 200 keys tests/keys --ignore tests/keys/test_redis.py --ignore tests/keys/test_redis_faults.py
             --ignore tests/keys/test_zookeeper.py)
-python_test(keys.faults 200 keys tests/keys/test_redis_faults.py -m "not long")
+python_test(keys.faults 200 keys tests/keys/test_redis_faults.py -m "not long" -k "not hot_one")
+# A shard is hot by its share of a processor.
+python_test(keys.hot_shard 100 keys tests/keys/test_redis_faults.py -k hot_one)
+set_tests_properties(keys.hot_shard PROPERTIES RUN_SERIAL ON)
 python_test(streams.clients 120 streams tests/streams --ignore tests/streams/test_stream_faults.py
             --ignore tests/streams/test_random_sql.py --ignore tests/streams/test_views.py
             --ignore tests/streams/test_large_statements.py)
