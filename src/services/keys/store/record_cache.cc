@@ -96,7 +96,9 @@ void RecordCache::keep(uint32_t owner, BytesView key, std::optional<BytesView> v
             .exists = value.has_value()};
   char* record = record_at(*slot);
   std::memcpy(record, &header, sizeof header);
-  std::ranges::copy(bytes, std::ranges::copy(key, record + sizeof header).out);
+  // std::ranges::copy would go byte by byte.
+  key.copy(record + sizeof header, key.size());
+  bytes.copy(record + sizeof header + key.size(), bytes.size());
 }
 
 /// The index of expiries is only scanned, and would evict records that are read.
