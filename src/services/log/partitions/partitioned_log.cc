@@ -263,6 +263,8 @@ Task<Result<const Topic*>> PartitionedLog::create(NewTopic wanted, Instant deadl
   topic.id = {context_.random.next(), context_.random.next()};
   // A number that nobody chose is reached as machines join.
   topic.copies = wanted.copies != -1 ? static_cast<uint32_t>(wanted.copies) : Topics::copies_unless_told;
+  if (wanted.copies == -1 && context_.defects.has(defect::count_members_early))
+    topic.copies = static_cast<uint32_t>(default_copies());
   topic.settings = std::move(wanted.settings);
   const auto partitions = static_cast<uint32_t>(wanted.partitions != -1 ? wanted.partitions : default_partitions());
   const Bytes command = Topics::create(topic, partitions, context_.member.down_for_placement(), wanted.assignments);
