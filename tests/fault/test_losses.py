@@ -33,8 +33,8 @@ def test_rows_with_one_replica(tmp_path, destroy):
         fill_tables(cluster)
         wait_for_ok(cluster)
         cluster.kill(1)
-        (warning,) = wait_until(lambda: status(cluster)["warnings"], 20, "a warning")
-        assert "keyspace single" in warning["what"]
+        wait_until(lambda: any("keyspace single: n2 is down" in warning["what"] for warning in status(cluster)["warnings"]),
+                   20, "a warning")
         assert run(cluster, "status").returncode == 0, "the node may come back"
     destroy(cluster.data / "n2" / "data")
     with Cluster(tmp_path / "data") as cluster:
