@@ -73,7 +73,7 @@ Value& TotalsByKey<Value>::find(BytesView key, uint32_t hash) {
   slots_[at] = {hash, static_cast<uint32_t>(offset)};
   arena_.resize(offset + entries_for(key.size()));
   arena_[offset].key_bytes = key.size();
-  std::ranges::copy(key, reinterpret_cast<char*>(&arena_[offset] + 1));
+  key.copy(reinterpret_cast<char*>(&arena_[offset] + 1), key.size());
   if (++count_ * 2 > slots_.size()) grow();
   return arena_[offset].value;
 }

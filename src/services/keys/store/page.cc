@@ -65,7 +65,10 @@ char* put_number(char* at, uint64_t number) {
   return at;
 }
 
-char* put_sized(char* at, BytesView bytes) { return std::ranges::copy(bytes, put_number(at, bytes.size())).out; }
+char* put_sized(char* at, BytesView bytes) {
+  at = put_number(at, bytes.size());
+  return at + bytes.copy(at, bytes.size());
+}
 
 }  // namespace
 
