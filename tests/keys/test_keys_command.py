@@ -279,3 +279,8 @@ def test_status_shows_replicas_that_do_not_answer_and_lost_majorities(cluster):
     wait_until(lambda: f"n{first + 1} (no answer)" in keys(cluster, "status"), 20, "the killed replica")
     cluster.kill(second)
     wait_until(lambda: "error" in standalone(), 20, "the lost majority")
+
+
+def test_a_piped_scan_has_one_line_for_each_key_and_no_control_character(cluster):
+    own(cluster, 9).set("piped\x1b[2J\r\nä", 1)
+    assert keys(cluster, "scan", "piped*", "--db", 9) == "piped\\x1b[2J\\r\\nä\n"

@@ -91,6 +91,13 @@ Status show_keys_status(const KeysOptions& options, RealCore& core, KeysClient& 
   return {};
 }
 
+/// Bytes beyond ASCII stay, so that a script gets the names of usual keys as they are.
+static Bytes without_controls(BytesView name) {
+  Bytes line;
+  for (const char c : name) line += std::iscntrl(static_cast<uint8_t>(c)) != 0 ? printable({&c, 1}) : Bytes(1, c);
+  return line;
+}
+
 Status scan_keys(const KeysOptions& options, RealCore& core, KeysClient& client) {
   ProgressBar bar(!options.json);
   uint64_t found = 0;
@@ -103,7 +110,9 @@ Status scan_keys(const KeysOptions& options, RealCore& core, KeysClient& client)
     bar.clear();
     for (const boost::json::value& word : replies[0].at(1).as_array()) {
       const Bytes name = keys::from_json_word(word).value_or("");
-      print_line(options.json ? boost::json::serialize(word) : is_terminal(1) ? printable(name) : name);
+      print_line(options.json     ? boost::json::serialize(word)
+                 : is_terminal(1) ? printable(name)
+                                  : without_controls(name));
       ++found;
     }
     bar.show(-1, plural(with_commas(found), "key") + " found");
