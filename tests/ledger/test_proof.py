@@ -63,3 +63,14 @@ def test_mistakes(cluster, tmp_path):
         file.truncate((256 << 20) + 1)
     refused = proof(cluster, "create", large)
     assert refused.returncode == 1 and "more than 268435456 bytes" in refused.stderr
+
+
+def test_a_time_in_the_future_is_warned_of(cluster, tmp_path):
+    document = tmp_path / "early"
+    document.write_text("dated ahead")
+    before = ask(cluster, 0, "evm_snapshot")
+    ask(cluster, 0, "evm_increaseTime", 18 * 86400)
+    created = proof(cluster, "create", document)
+    assert ask(cluster, 0, "evm_revert", before)
+    assert created.returncode == 0 and "lies in the future" in created.stderr
+    assert proof(cluster, "create", document).stderr == ""

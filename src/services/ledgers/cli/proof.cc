@@ -18,6 +18,8 @@ namespace json = boost::json;
 
 constexpr uint64_t document_bytes_max = 256 << 20;
 constexpr uint64_t blocks_searched_at_once = 10'000;
+/// Each block is a second later than the one before, so quick blocks take the chain's clock ahead.
+constexpr int64_t clock_lead_tolerated_s = 600;
 constexpr std::string_view event = "Document(bytes32)";
 
 struct ProofOptions {
@@ -60,6 +62,11 @@ void print_proof(const Document& document, const json::value& found, bool as_jso
   const auto number = static_cast<int64_t>(number_in(found.at("blockNumber")).saturated());
   const auto time_s = static_cast<int64_t>(number_in(found.at("blockTimestamp")).saturated());
   const std::string time = print_timestamp(time_s * 1000);
+  if (const int64_t now_s = RealClock().wall_now().us / 1'000'000; time_s > now_s + clock_lead_tolerated_s)
+    print_error(
+        fmt::format("the block's time lies in the future, at {}: somebody has set the chain's clock ahead, so "
+                    "the proof does not hold for today",
+                    time));
   const std::string_view transaction = found.at("transactionHash").as_string();
   print_line(as_json ? JsonLine()
                            .text("file", document.file)
