@@ -151,7 +151,7 @@ document.getElementById("app")!.replaceChildren(
   h("header", {class: "top"},
     h("h1", {}, h("img", {src: "/icon.svg", alt: "", width: 26, height: 26}), "Asterism", title),
     h("nav", {"aria-label": "Pages"}, ...tabs.values()), summary),
-  banner, problem, warnings, change.element, ...mains.values());
+  h("div", {class: "banner loads", role: "status"}, "Loading…"), banner, problem, warnings, change.element, ...mains.values());
 chosen.addEventListener("change", choose);
 window.addEventListener("hashchange", route);
 route();

@@ -101,9 +101,12 @@ export async function call(path: string, ...calls: [string, ...unknown[]][]): Pr
   return answers.map((answer: {result: unknown}) => answer.result);
 }
 
-/** Polls the node while the page is visible. */
+const loading = new Set<Poll>();
+
+/** Polls the node while the page is visible. Until the first answer the body has the class `loading`. */
 export class Poll {
   private shown = false;
+  private answered = false;
   private timer = 0;
   private turn = 0;
 
@@ -112,6 +115,7 @@ export class Poll {
   show(shown: boolean): void {
     if (this.shown === shown) return;
     this.shown = shown;
+    this.showLoading();
     this.now();
   }
 
@@ -121,8 +125,18 @@ export class Poll {
     if (this.shown) void this.run(++this.turn);
   }
 
+  private showLoading(): void {
+    if (this.shown && !this.answered) loading.add(this);
+    else loading.delete(this);
+    document.body.classList.toggle("loading", loading.size > 0);
+  }
+
   private async run(turn: number): Promise<void> {
-    if (!document.hidden) await this.ask();
+    if (!document.hidden) {
+      await this.ask();
+      this.answered = true;
+      this.showLoading();
+    }
     if (turn === this.turn) this.timer = window.setTimeout(() => this.now(), this.everyMs);
   }
 }

@@ -169,7 +169,7 @@ export function short(value: number): string {
   if (value >= 1e6) return (value / 1e6).toFixed(1) + " M";
   if (value >= 1e4) return (value / 1e3).toFixed(0) + " k";
   if (value >= 1e3) return (value / 1e3).toFixed(1) + " k";
-  return value >= 10 || value === 0 ? value.toFixed(0) : value.toFixed(1);
+  return value >= 10 || Number.isInteger(value) ? value.toFixed(0) : value.toFixed(1);
 }
 
 export function bytes(value: number): string {

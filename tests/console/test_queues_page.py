@@ -35,3 +35,16 @@ def test_a_button_keeps_the_focus_and_its_click_while_its_table_is_drawn_again(p
     assert page.driver.switch_to.active_element == button
     ActionChains(page.driver).release().perform()
     wait_until(lambda: page.find("dialog button.primary"), 20, "the question")
+
+
+def test_a_page_that_loads_does_not_look_empty(page, cluster):
+    page.open(cluster.nodes[1]["address"], cluster.nodes[1]["http"])
+    wait_until(lambda: "nodes up" in page.text(".summary"), 20, "the first page")
+    cluster.freeze(1)
+    try:
+        page.click("nav a", "Queues")
+        wait_until(lambda: page.find(".loads")[0].is_displayed(), 20, "the notice")
+    finally:
+        cluster.thaw(1)
+    wait_until(lambda: not page.find(".loads")[0].is_displayed(), 20, "the answer")
+    assert page.find("table.queues tbody tr")
