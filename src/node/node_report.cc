@@ -28,6 +28,7 @@ boost::json::object Node::Parts::load_object() {
   out["store_bytes"] = store->file_bytes();
   if (tuning.environment != nullptr) {
     if (auto bytes = tuning.environment->resident_bytes()) out["resident_bytes"] = *bytes;
+    if (const auto bytes = data_size.bytes()) out["data_bytes"] = *bytes;
     out["cpu_s"] = std::chrono::duration<double>(tuning.environment->processor_time()).count();
   }
   return out;

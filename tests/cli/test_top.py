@@ -51,6 +51,14 @@ def test_without_a_terminal_one_frame_is_printed(cluster):
     assert all(len(line) <= 80 for line in lines)
 
 
+def test_disk_is_that_of_all_services_beside_what_is_free(cluster):
+    data, _ = cluster(loaded("n1", data_bytes=70 << 20, free_bytes=3 << 30), None)
+    header, n1 = (line.split() for line in command("top", "--data", data).stdout.splitlines()[2:4])
+    assert (header[-2:], n1[-2:]) == (["disk", "free"], ["70M", "3.0G"])
+    node = json.loads(command("top", "--data", data, "--json").stdout)["nodes"][0]
+    assert (node["store_bytes"], node["data_bytes"], node["free_bytes"]) == (5 << 20, 70 << 20, 3 << 30)
+
+
 def test_json(cluster):
     data, _ = cluster(loaded("n1", reads_s=10, writes_s=5, hints=7), None)
     done = command("top", "--data", data, "--json")

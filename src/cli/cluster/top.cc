@@ -106,9 +106,9 @@ void add_top(CLI::App& app, Chosen& chosen) {
       "up: since when it runs. cpu%: of one processor. mem: physical memory. req/s, err/s, net/s: requests, errors\n"
       "and bytes of clients of all services. p50, p99: milliseconds that half and 99 of 100 requests took at most.\n"
       "reads, writes, fail: requests to tables a second that it coordinated. conn: CQL connections. hints: writes\n"
-      "that wait for nodes that are down. lag: milliseconds that its event loop was late. disk: bytes of its tables'\n"
-      "files. loop%: the service's share of the event loops. leaderless: groups without a leader or a majority.\n"
-      "A narrow terminal shows less.\n"
+      "that wait for nodes that are down. lag: milliseconds that its event loop was late. disk: bytes of its data\n"
+      "folder. free: room on that disk. loop%: the service's share of the event loops. leaderless: groups without a\n"
+      "leader or a majority. A narrow terminal shows less.\n"
       "Keys: q quit; n c m a r w f l d order the nodes by name, cpu, mem, req/s, reads, writes, fail, p99, disk.");
   top->callback([options, &chosen] { chosen = [options] { return run_top(*options); }; });
 }

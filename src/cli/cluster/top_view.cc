@@ -49,19 +49,21 @@ constexpr Column top_columns[] = {
     {"p50", 6, 0, nullptr, short_milliseconds, &NodeSample::median_ms},
     {"p99", 6, 0, nullptr, short_milliseconds, &NodeSample::slow_ms},
     {"conn", 5, 5, "connections", count, &NodeSample::connections},
-    {"hints", 6, 2, "hints", count, &NodeSample::hints},
+    {"hints", 6, 3, "hints", count, &NodeSample::hints},
     {"lag", 5, 6, "loop_lag_ms", short_milliseconds, &NodeSample::lag_ms},
-    {"disk", 6, 2, "store_bytes", short_bytes, &NodeSample::disk_bytes},
+    {"disk", 6, 2, "data_bytes", short_bytes, &NodeSample::disk_bytes},
+    {"free", 6, 1, "free_bytes", short_bytes, &NodeSample::free_bytes},
 };
 constexpr size_t state_width = 8;
 /// On a low screen the services are left out before fewer nodes than this are shown.
 constexpr size_t node_rows_min = 3;
 
-std::vector<const Column*> columns_for(size_t room, bool has_traffic) {
+std::vector<const Column*> columns_for(size_t room, bool has_traffic, bool has_free_bytes) {
   std::vector<const Column*> chosen;
   size_t width = 0;
   for (const Column& column : top_columns) {
     if (column.needs_traffic && !has_traffic) continue;
+    if (column.value == &NodeSample::free_bytes && !has_free_bytes) continue;  // earlier releases do not tell it
     chosen.push_back(&column);
     width += column.width;
   }
@@ -132,7 +134,9 @@ void TopView::take(const std::vector<NodeAnswer>& answers, Instant now) {
     if (phase == "rebuilding" || phase == "full") node.state = phase == "full" ? phase : "rebuild";
     node.uptime_s = number_at(status, "uptime_s");
     node.memory_bytes = number_at(status, "load.resident_bytes");
-    node.disk_bytes = number_at(status, "load.store_bytes");
+    node.table_bytes = number_at(status, "load.store_bytes");
+    node.disk_bytes = number_at(status, "load.data_bytes").or_else([&] { return node.table_bytes; });
+    node.free_bytes = number_at(status, "load.free_bytes");
     node.reads_s = number_at(status, "load.reads_s");
     node.writes_s = number_at(status, "load.writes_s");
     node.failures_s = number_at(status, "load.failures_s");
@@ -241,7 +245,9 @@ std::string TopView::frame(TerminalSize size, bool keys) const {
   size_t name_width = 5;
   for (const NodeSample& node : nodes_) name_width = std::max(name_width, node.name.size() + 1);
   const size_t fixed = name_width + state_width;
-  const auto chosen = columns_for(size.columns > fixed ? size.columns - fixed : 0, !services_.empty());
+  const bool has_free_bytes =
+      std::ranges::any_of(nodes_, [](const NodeSample& node) { return node.free_bytes.has_value(); });
+  const auto chosen = columns_for(size.columns > fixed ? size.columns - fixed : 0, !services_.empty(), has_free_bytes);
   std::string header = fmt::format("{:<{}}{:<{}}", "node", name_width, "state", state_width);
   for (const Column* column : chosen) header += fmt::format("{:>{}}", column->name, column->width);
   lines.push_back(dim(header));
@@ -293,6 +299,7 @@ std::string TopView::json() const {
     boost::json::object out{{"name", node.name}, {"state", node.state}};
     for (const Column& column : top_columns)
       if (column.json != nullptr) out[column.json] = number_or_null(node.*column.value);
+    out["store_bytes"] = number_or_null(node.table_bytes);
     out["median_ms"] = number_or_null(node.statement_median_ms);
     out["slow_ms"] = number_or_null(node.statement_slow_ms);
     out["traffic"] = node.traffic ? boost::json::value(node.traffic->json()) : boost::json::value();

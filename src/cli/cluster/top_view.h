@@ -12,7 +12,7 @@ namespace asterism {
 struct NodeSample {
   std::string name, state;
   std::optional<double> uptime_s, cpu_percent;  // of one core
-  std::optional<double> memory_bytes, disk_bytes;
+  std::optional<double> memory_bytes, table_bytes, disk_bytes, free_bytes;
   std::optional<double> reads_s, writes_s, failures_s;
   std::optional<double> statement_median_ms, statement_slow_ms;
   std::optional<double> lag_ms, connections, hints;

@@ -12,7 +12,7 @@ static void add_load_value(std::string_view key, boost::json::value& sum, const 
   if (key == "slow_requests" && sum.is_array() && more.is_array())
     for (const boost::json::value& request : more.get_array()) sum.get_array().push_back(request);
   const bool is_time = key == "uptime_s" || key == "clock_us" || key == "last_s";
-  if (is_time || !sum.is_number() || !more.is_number()) return;
+  if (is_time || key == "free_bytes" || !sum.is_number() || !more.is_number()) return;
   if (key.ends_with("_ms"))
     sum = std::max(sum.to_number<double>(), more.to_number<double>());
   else if (sum.is_int64() && more.is_int64())
