@@ -86,6 +86,11 @@ groups:
         for: 30m
         labels: {severity: warning}
         annotations: {summary: "A queue has {{ $value }} messages and keeps growing. See asterism queue list."}
+      - alert: AsterismMessagesWait
+        expr: max by (job) (asterism_queues_age_max_seconds) > 3600
+        for: 10m
+        labels: {severity: warning}
+        annotations: {summary: "A message has waited in a queue for {{ $value | humanizeDuration }}. See asterism queue list."}
       - alert: AsterismConsumersFallBehind
         expr: max by (job) (asterism_log_group_lag_max > 100000 and deriv(asterism_log_group_lag_max[10m]) > 0)
         for: 30m

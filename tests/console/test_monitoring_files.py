@@ -37,6 +37,7 @@ TROUBLE = {
     "AsterismOpenFilesRunOut": {r"asterism_open_files\{": "1000+0", r"asterism_open_files_limit\{": "1024+0"},
     "AsterismCertificateExpires": {r"asterism_certificate_expiry_timestamp_seconds\{": "86400+0"},
     "AsterismQueueGrows": {r"asterism_queues_ready_max\{": "200000+1000"},
+    "AsterismMessagesWait": {r"asterism_queues_age_max_seconds\{": "4000+60"},
     "AsterismConsumersFallBehind": {r"asterism_log_group_lag_max\{": "200000+1000"},
     "AsterismBackupFails": {r"asterism_backup_failures\{": "0+1"},
     "AsterismBackupOverdue": {r"asterism_backup_overdue\{": "1+0"},
@@ -103,6 +104,8 @@ def samples(tmp_path_factory, certificate_sample):
 def test_metrics_name_queues_and_groups(samples):
     assert 'asterism_queue_ready{vhost="/",queue="orders"} 1' in samples
     assert 'asterism_log_group_lag{group="readers"} 2' in samples
+    ages = [float(line.split()[-1]) for line in samples if re.match(r"asterism_queues?_age_(max_)?seconds", line)]
+    assert len(ages) == 2 and 0 < ages[0] == ages[1] < 120
 
 
 def test_prometheus_loads_its_configuration_and_the_rules():

@@ -192,12 +192,13 @@ Task<Result<proto::QueueInfo>> QueueGroups::describe_in(uint32_t group, proto::Q
   co_return std::move(*answer.mutable_queues(0));
 }
 
-Task<Result<std::vector<proto::QueueInfo>>> QueueGroups::list(Bytes vhost) {
+Task<Result<std::vector<proto::QueueInfo>>> QueueGroups::list(Bytes vhost, bool with_ages) {
   CO_TRY(const auto groups, co_await existing(member_.ports.executor.now() + request_limit));
   std::map<Bytes, proto::QueueInfo> sorted;
   for (const uint32_t group : groups) {
     proto::Question question;
     question.mutable_queue()->set_vhost(vhost);
+    question.set_with_ages(with_ages);
     for (std::optional<Bytes> from = ""; from;) {
       question.set_list_from(*from);
       CO_TRY(proto::Answer answer, co_await ask(group, question));

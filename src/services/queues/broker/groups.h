@@ -49,7 +49,7 @@ class QueueGroups {
   /// Creates no group. Errors also: not_found.
   Task<Result<proto::QueueInfo>> describe(proto::QueueName queue);
   /// Of one virtual host, or of all if it is empty. By virtual host and name.
-  Task<Result<std::vector<proto::QueueInfo>>> list(Bytes vhost);
+  Task<Result<std::vector<proto::QueueInfo>>> list(Bytes vhost, bool with_ages = false);
   /// For questions that may have no answer yet. None if there is still none at the deadline.
   Task<Result<std::optional<proto::Answer>>> wait(uint32_t group, proto::Question question, Bytes subject,
                                                   std::optional<Instant> deadline = {});

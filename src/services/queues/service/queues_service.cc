@@ -88,17 +88,25 @@ class QueueService final : public Service {
     std::vector<proto::QueueInfo> queues;
     // Without queues, a scrape must not wake the metadata log.
     if (!broker_.groups.known().empty()) {
-      CO_TRY(queues, co_await broker_.groups.list({}));
+      CO_TRY(queues, co_await broker_.groups.list({}, /*with_ages=*/true));
     }
     std::ranges::sort(queues, std::greater(), [](const proto::QueueInfo& queue) { return queue.state().ready(); });
     page.gauge("asterism_queues_ready_max", "Messages that wait in the longest queue.",
                queues.empty() ? 0 : static_cast<double>(queues.front().state().ready()));
+    const auto age_of = [now_us = broker_.context.clock.wall_now().us](const proto::QueueInfo& queue) {
+      return queue.oldest_us() == 0 ? 0 : static_cast<double>(std::max<int64_t>(0, now_us - queue.oldest_us())) / 1e6;
+    };
+    page.gauge("asterism_queues_age_max_seconds", "How long the oldest ready message of any queue has waited.",
+               queues.empty() ? 0 : std::ranges::max(queues | std::views::transform(age_of)));
     if (!broker_.context.names_in_metrics()) co_return Status();
     for (const proto::QueueInfo& queue : queues | std::views::take(named_queues_max)) {
       const std::string vhost = to_utf8(queue.definition().queue().vhost());
       const std::string name = to_utf8(queue.definition().queue().name());
       page.gauge("asterism_queue_ready", "Messages that wait in one of the longest queues.",
                  static_cast<double>(queue.state().ready()), {{"vhost", vhost}, {"queue", name}});
+      page.gauge("asterism_queue_age_seconds",
+                 "How long the oldest ready message of one of the longest queues has waited.", age_of(queue),
+                 {{"vhost", vhost}, {"queue", name}});
     }
     co_return Status();
   }
@@ -126,7 +134,7 @@ ServiceDescriptor describe_queues() {
                     {.name = "sqs", .standard = 4566, .clients = "clients of SQS and SNS"}},
           .resources = {queue_resources, exchange_resources, vhost_resources},
           .data_folder = "queues",
-          .backup = {.item = "queue"},
+          .backup = {.item = "queue", .is_renamable = true},
           .memory_share = 4,
           .defects = defect::all,
           .make = make_service<QueueService>,

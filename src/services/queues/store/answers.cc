@@ -19,7 +19,7 @@ Result<std::optional<proto::Answer>> Queues::answer(const proto::Question& quest
     case Question::kRead:
       return read(question.holder(), question.read());
     case Question::kListFrom:
-      return list(question.queue().vhost(), question.list_from());
+      return list(question);
     case Question::kHead:
       *answer.mutable_head() = records_.head();
       return answer;
@@ -96,8 +96,31 @@ Result<proto::Answer> Queues::read(uint64_t holder, const proto::Question::Read&
   return answer;
 }
 
-Result<proto::Answer> Queues::list(BytesView vhost, BytesView from) const {
-  TRY(const auto names, records_.first_pairs(key::names(vhost), from, answer_items_max + 1));
+/// Of the first ready message of each lane; 0 if there is none.
+Result<int64_t> Queues::oldest_arrival(const proto::QueueInfo& queue) const {
+  const uint64_t id = queue.definition().queue().id();
+  std::optional<int64_t> oldest;
+  for (uint32_t priority = 0; std::cmp_less(priority, queue.state().lanes_size()); ++priority) {
+    const proto::Lane& lane = queue.state().lanes(static_cast<int>(priority));
+    if (lane.returned() == 0 && lane.head() == lane.tail()) continue;
+    proto::Place first;
+    first.set_priority(priority);
+    first.set_sequence(lane.head());
+    if (lane.returned() > 0) {
+      const Bytes returned = key::returned(id, queue.state().generation());
+      TRY(const auto found,
+          records_.first_pairs(returned, key::with_place(returned, priority, lane.returned_from()), 1));
+      if (!found.empty()) first = key::place_in(found.front().first);
+    }
+    TRY(const std::optional<Bytes> value, records_.messages().find(Messages::Position::of(id, first)));
+    if (value) oldest = std::min(oldest.value_or(INT64_MAX), StoredMessage::in(*value).arrival_us);
+  }
+  return oldest.value_or(0);
+}
+
+Result<proto::Answer> Queues::list(const proto::Question& question) const {
+  TRY(const auto names,
+      records_.first_pairs(key::names(question.queue().vhost()), question.list_from(), answer_items_max + 1));
   proto::Answer answer;
   size_t bytes = 0;
   for (const auto& [at, id] : names) {
@@ -106,6 +129,11 @@ Result<proto::Answer> Queues::list(BytesView vhost, BytesView from) const {
       break;
     }
     TRY(proto::QueueInfo info, records_.describe(decode_number(id)));
+    if (question.with_ages() && info.state().ready() > 0) {
+      TRY(const int64_t oldest_us, oldest_arrival(info));
+      info.set_oldest_us(oldest_us);
+      bytes += Messages::pack_bytes;  // that may have been read
+    }
     info.mutable_state()->clear_lanes();
     bytes += info.ByteSizeLong();
     *answer.add_queues() = std::move(info);

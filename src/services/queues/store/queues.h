@@ -170,7 +170,8 @@ class Queues {
   Result<size_t> add_delivery(uint64_t number, const proto::Held& held, proto::Answer& answer) const;
   Result<std::optional<proto::Answer>> deliveries_after(uint64_t holder, uint64_t after) const;
   Result<proto::Answer> read(uint64_t holder, const proto::Question::Read& wanted) const;
-  Result<proto::Answer> list(BytesView vhost, BytesView from) const;
+  Result<proto::Answer> list(const proto::Question& question) const;
+  Result<int64_t> oldest_arrival(const proto::QueueInfo& queue) const;
   Result<std::optional<proto::Answer>> browse(uint64_t queue, proto::Question::Browse wanted) const;
   Status browse_lanes(uint64_t queue, const proto::Question::Browse& wanted, proto::Answer& answer) const;
   Status browse_delayed(const Bytes& extras, const proto::Question::Browse& wanted, proto::Answer& answer) const;
