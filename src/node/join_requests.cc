@@ -314,6 +314,7 @@ Task<Result<NodeId>> JoinRequests::begin_joining(Joiner joiner) {
                    .replaces = replaced != nullptr ? replaced->id : NodeId{},
                    .lose_data = says("lose_data"),
                    .any_id = says("any_id")};
+  if (const int64_t free = number_or_zero(joiner.body, "free_bytes"); free > 0) join.free_bytes = free;
   co_return co_await add_machine(node_, std::move(join), executor_.now() + decide_limit);
 }
 

@@ -36,6 +36,8 @@ static Task<Status> propose_machine(Node& node, const MachineJoin& join, Instant
 }
 
 Task<Result<NodeId>> add_machine(Node& node, MachineJoin join, Instant deadline) {
+  // The other half is for its share of what exists, and for growth.
+  if (join.free_bytes && !join.replaces) CO_TRY_STATUS(co_await node.prepare_growth(*join.free_bytes / 2, deadline));
   while (true) {
     if (join.any_id) join.first.id = node.cluster().next_node();
     const Status begun = co_await propose_machine(node, join, deadline);

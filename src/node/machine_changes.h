@@ -16,6 +16,7 @@ struct MachineJoin {
   bool lose_data = false;
   /// It takes the ids that are free when the change begins, so that machines can join at the same time.
   bool any_id = false;
+  std::optional<uint64_t> free_bytes{};  // of its disk
 };
 
 /// Begins the join, and returns the id of the first node. Errors: those of Node::change_members.

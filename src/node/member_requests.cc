@@ -4,6 +4,7 @@
 #include <set>
 
 #include "engine/base/hash.h"
+#include "engine/cluster/verdict_watch.h"
 #include "front/service/request_parts.h"
 #include "node/machine_changes.h"
 
@@ -82,7 +83,11 @@ Task<Status> carry_out(Node& node, MemberAction action, const boost::json::objec
       if (!name) co_return fail(ErrorCode::corrupt, "{}", bad_request);
       CO_TRY(replaces, find_machine(node.cluster(), *name));
     }
-    MachineJoin join{.first = *joiner, .replaces = replaces, .lose_data = lose_data};
+    // This route is for nodes in the same folder.
+    MachineJoin join{.first = *joiner,
+                     .replaces = replaces,
+                     .lose_data = lose_data,
+                     .free_bytes = node.verdict_watch().free_bytes()};
     CO_TRY(std::ignore, co_await add_machine(node, std::move(join), deadline));
     co_return Status();
   }

@@ -13,7 +13,7 @@ import time
 import pytest
 import requests
 from cassandra.auth import PlainTextAuthProvider
-from cluster import ASTERISM, OTHER_PORT_OFFSET, Cluster, command, is_alive, own_status, wait_until
+from cluster import ASTERISM, OTHER_PORT_OFFSET, SMALL_DISK_MB, Cluster, command, is_alive, own_status, wait_until
 from cql import connect, keyspace
 
 OTHER = "127.0.0.9"
@@ -321,3 +321,20 @@ def test_a_join_goes_on_when_the_metadata_leader_loses_its_majority_for_a_moment
                 cluster.thaw(follower)
             _, errors = join.communicate(timeout=90)
         assert join.returncode == 0, errors
+
+
+def test_a_topic_grows_only_if_the_new_machine_has_room(tmp_path, small_disk):
+    def replicas():
+        topics = command("topic", "list", "--json", "--data", cluster.data).stdout.splitlines()
+        return {topic["topic"]: topic["replicas"] for topic in map(json.loads, topics)}
+
+    with beside(tmp_path / "first") as cluster, Elsewhere(small_disk) as elsewhere:
+        records = tmp_path / "records"
+        for topic, count in ("small", 10), ("large", SMALL_DISK_MB * 6):
+            records.write_text(("x" * 100_000 + "\n") * count)
+            assert command("topic", "create", topic, "--partitions", 1, "--data", cluster.data).returncode == 0
+            assert command("produce", topic, records, "--data", cluster.data).returncode == 0
+        joined = elsewhere.join(cluster, make_token(cluster)["token"])
+        assert joined.returncode == 0, joined.stderr
+        assert replicas() == {"large": 1, "small": 2}
+        assert "can lose topic large" in command("status", "--data", cluster.data).stdout

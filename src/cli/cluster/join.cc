@@ -16,6 +16,7 @@
 #include "engine/runtime/real/files.h"
 #include "engine/runtime/real/machine.h"
 #include "engine/runtime/real/secret.h"
+#include "engine/runtime/real/system_file.h"
 #include "engine/runtime/real/tls.h"
 #include "engine/runtime/task_group.h"
 #include "front/access/join_token.h"
@@ -377,6 +378,7 @@ Status begin_joining(Joining& joining) {
   body["node"] = introduction(config);
   body["lose_data"] = joining.options.lose_data;
   body["any_id"] = true;
+  if (const auto free = free_space_of(joining.folder)) body["free_bytes"] = *free;
   TRY(const auto begun, ask_member(joining, joining.network(), HttpMethod::post, "/join/begin",
                                    boost::json::serialize(body), join_begin_limit));
   // A machine that joins at the same time has taken the id, and this one has got another.

@@ -238,6 +238,8 @@ class ClusterState final : public MetadataSection {
   void reassign_group(ShardId id, std::vector<NodeId> replicas);
   /// See GroupMap::raise_copies. Only after check_may_reassign().
   void raise_group_copies(const std::set<std::string>& scopes, uint32_t copies);
+  /// See GroupMap::keep_copies.
+  void keep_group_copies(const std::set<std::string>& scopes) { groups_.keep_copies(scopes); }
   void drop_groups(const std::string& scope);
   /// Begins a change in which these nodes leave as dead ones, whatever data goes with them and however few replicas
   /// are left. It takes the place of the change under way, of which only the joins of living nodes go on. `index` is

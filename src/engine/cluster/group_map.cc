@@ -306,6 +306,12 @@ void GroupMap::raise_copies(const std::set<std::string>& scopes, uint32_t copies
   }
 }
 
+void GroupMap::keep_copies(const std::set<std::string>& scopes) {
+  for (auto& [id, group] : groups_)
+    if (scopes.contains(group.scope))
+      group.copies = std::min(group.copies, static_cast<uint32_t>(group.wanted().size()));
+}
+
 void GroupMap::place(const GroupPlacement& placement) {
   const auto it = groups_.find(placement.id);
   if (it == groups_.end()) return;

@@ -80,6 +80,8 @@ class GroupMap {
   /// The groups of the scopes want at least so many replicas from now on, and those that lack some begin to move. Lists
   /// that an operator has chosen keep their nodes.
   void raise_copies(const std::set<std::string>& scopes, uint32_t copies, const Members& members);
+  /// The groups of the scopes want no more replicas than they have, or are moving to.
+  void keep_copies(const std::set<std::string>& scopes);
   /// For balance: the group gets another leader at once, or moves. Nothing happens to one that is assigned or moves.
   void place(const GroupPlacement& placement);
   /// The group's voters are its target. Nothing happens where it has moved on since that epoch.

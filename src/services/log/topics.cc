@@ -144,6 +144,14 @@ Result<Bytes> Topics::apply(uint64_t index, BytesView bytes) {
       TRY_STATUS(raise_copies_now({raise.names().begin(), raise.names().end()}, raise.copies()));
       break;
     }
+    case proto::Command::kKeepCopies: {
+      TRY_STATUS(cluster_.check_active(raise_copies_feature_level));
+      std::set<std::string> scopes;
+      for (const std::string& name : command.keep_copies().names())
+        if (const Topic* topic = find(name)) scopes.insert(topic->scope());
+      cluster_.keep_group_copies(scopes);
+      break;
+    }
     case proto::Command::kSetThrottles:
       TRY_STATUS(cluster_.check_active(assignments_feature_level));
       apply_throttles(command.set_throttles(), throttles_);
@@ -317,6 +325,12 @@ Bytes Topics::raise_copies(const std::vector<std::string>& names, uint32_t copie
   proto::Command command;
   command.mutable_raise_copies()->mutable_names()->Assign(names.begin(), names.end());
   command.mutable_raise_copies()->set_copies(copies);
+  return command.SerializeAsString();
+}
+
+Bytes Topics::keep_copies(const std::vector<std::string>& names) {
+  proto::Command command;
+  command.mutable_keep_copies()->mutable_names()->Assign(names.begin(), names.end());
   return command.SerializeAsString();
 }
 

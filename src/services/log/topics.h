@@ -24,7 +24,7 @@ inline constexpr std::string_view broker_resources = "brokers";
 
 /// Replicas that clients choose, for new partitions or old ones; throttles of brokers.
 inline constexpr FeatureLevel assignments_feature_level = 12;
-/// The command `raise_copies`.
+/// The commands `raise_copies` and `keep_copies`.
 inline constexpr FeatureLevel raise_copies_feature_level = 18;
 /// The replicas of each of several partitions, the preferred leader first.
 using ReplicaLists = std::vector<std::vector<NodeId>>;
@@ -95,6 +95,8 @@ class Topics final : public MetadataSection {
   static Bytes reassign(const std::map<ShardId, std::vector<NodeId>>& partitions);
   /// The topics get at least so many replicas, as far as there are machines. Outcomes as for reassign().
   static Bytes raise_copies(const std::vector<std::string>& names, uint32_t copies);
+  /// They want no further replicas. Topics that are gone are passed over.
+  static Bytes keep_copies(const std::vector<std::string>& names);
   /// An empty value removes a throttle.
   static Bytes set_throttles(NodeId node, const SettingValues& values);
   static Bytes configure(const std::string& name, const SettingValues& set, const std::vector<std::string>& reset,

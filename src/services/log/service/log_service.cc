@@ -6,6 +6,7 @@
 #include "services/log/kafka/server.h"
 #include "services/log/partitions/neighbour_topics.h"
 #include "services/log/partitions/offsets_topic.h"
+#include "services/log/service/growing_topics.h"
 #include "services/log/service/log_backup.h"
 #include "services/log/service/log_console.h"
 #include "services/log/service/log_report.h"
@@ -54,6 +55,9 @@ class LogService final : public Service {
     for (const auto& [name, topic] : log_.topics().all()) names[topic.scope()] = "topic " + name;
     return names;
   }
+  Task<Status> prepare_growth(uint64_t room_bytes, Instant deadline) override {
+    return limit_growing_topics(log_, report_, room_bytes, deadline);
+  }
   std::string_view advice_for_more_replicas() const override { return "run asterism topic replicate --all"; }
 
  private:
@@ -92,7 +96,7 @@ ServiceDescriptor describe_log() {
           .settings = {&num_partitions, &auto_create_topics},
           .resources = {topic_resources, group_resources, transactional_id_resources, broker_resources},
           .data_folder = partitions_folder,
-          .backup = {.item = "topic"},
+          .backup = {.item = "topic", .is_renamable = true},
           .memory_share = 24,
           .defects = defect::of_log,
           .make = make_service<LogService>,
