@@ -23,6 +23,30 @@ boost::json::object progress_of(const OpenRestores::Restore& restore) {
   return !bad && progress.is_object() ? std::move(progress.get_object()) : boost::json::object();
 }
 
+boost::json::array cuts_json(const std::vector<TopicCut>& cuts) {
+  boost::json::array all;
+  for (const TopicCut& cut : cuts)
+    all.push_back(
+        {{"topic", cut.topic}, {"producer", cut.producer}, {"sequences", boost::json::value_from(cut.sequences)}});
+  return all;
+}
+
+std::vector<TopicCut> cuts_in(const boost::json::object& request) {
+  std::vector<TopicCut> cuts;
+  const boost::json::value* all = request.if_contains("cuts");
+  if (all == nullptr || !all->is_array()) return cuts;
+  for (const boost::json::value& each : all->get_array()) {
+    const boost::json::value* sequences = each.is_object() ? each.get_object().if_contains("sequences") : nullptr;
+    if (sequences == nullptr || !sequences->is_array()) continue;
+    TopicCut& cut = cuts.emplace_back();
+    cut.topic = text_or_empty(each.get_object(), "topic");
+    cut.producer = number_or_zero(each.get_object(), "producer");
+    for (const boost::json::value& sequence : sequences->get_array())
+      cut.sequences.push_back(sequence.is_int64() ? static_cast<int32_t>(sequence.get_int64()) : 0);
+  }
+  return cuts;
+}
+
 }  // namespace
 
 Bytes BackupMessage::encode() && {
@@ -217,7 +241,8 @@ Result<Task<Status>> Backups::work_of(const boost::json::object& request, Backup
   TRY(ServiceBackup* const service, find_service(request));
   RestoreOrder order{.home = text_or_empty(request, "home"),
                      .part = text_or_empty(request, "part"),
-                     .replace = flag_in(request, "replace")};
+                     .replace = flag_in(request, "replace"),
+                     .is_renamed = flag_in(request, "renamed")};
   if (action == "save") return service->save(order.part, session);
   if (action == "check") return service->check(order, session);
   if (action != "restore") return fail(ErrorCode::corrupt, "a request about a backup has an unknown action");
@@ -235,7 +260,7 @@ Result<BackupMessage> Backups::open(const boost::json::object& request) {
     return fail(ErrorCode::overloaded,
                 "the node takes part in {} backups and restores; an interrupted one ends in {} s", sessions_max,
                 session_patience / 1s);
-  auto session = std::make_shared<BackupSession>(member_.ports.executor);
+  auto session = std::make_shared<BackupSession>(member_.ports.executor, cuts_in(request));
   TRY(Task<Status> work, work_of(request, *session));
   session->start(std::move(work));
   const auto id = static_cast<int64_t>(member_.ports.random.next() >> 1);
@@ -276,6 +301,7 @@ Task<Result<BackupMessage>> Backups::read(boost::json::object request) {
   answer.head = {{"chunks", std::move(chunks)},
                  {"ended", ended},
                  {"lacking", boost::json::value_from(session->take_lacking())},
+                 {"cuts", cuts_json(session->take_cuts())},
                  {"unreplicated", boost::json::value_from(session->take_unreplicated())}};
   co_return answer;
 }

@@ -36,6 +36,7 @@ RestoreProgress progress_in(boost::json::object recorded) {
   return {.choice = {.number = static_cast<uint32_t>(integer_member(recorded, "backup")),
                      .service = exact_text_member(recorded, "chosen_service"),
                      .item = exact_text_member(recorded, "chosen_item"),
+                     .new_item = exact_text_member(recorded, "new_item"),
                      .replace = recorded["replace"] == true},
           .taken_us = integer_member(recorded, "taken_us"),
           .folder = exact_text_member(recorded, "folder"),
@@ -48,7 +49,8 @@ RestoreProgress progress_in(boost::json::object recorded) {
 }  // namespace
 
 std::string RestoreProgress::id() const {
-  return fmt::format("{:016x}", xxh3(fmt::format("{}/{}/{}", taken_us, choice.service, choice.item)));
+  const std::string renamed = choice.new_item.empty() ? "" : '\0' + choice.new_item;
+  return fmt::format("{:016x}", xxh3(fmt::format("{}/{}/{}{}", taken_us, choice.service, choice.item, renamed)));
 }
 
 boost::json::object RestoreProgress::to_json() const {
@@ -56,7 +58,8 @@ boost::json::object RestoreProgress::to_json() const {
           {"chosen_item", choice.item}, {"replace", choice.replace},
           {"taken_us", taken_us},       {"folder", folder},
           {"replicas", replicas},       {"finished", boost::json::value_from(finished)},
-          {"service", service},         {"finished_parts", finished_parts}};
+          {"service", service},         {"finished_parts", finished_parts},
+          {"new_item", choice.new_item}};
 }
 
 Task<Result<std::vector<RestoreProgress>>> find_open_restores(BackupClient& client) {
@@ -115,6 +118,11 @@ bool BackupRestore::is_chosen(std::string_view item) const {
   const std::string& wanted = choice_.item;
   if (!item.starts_with(wanted)) return false;
   return wanted.empty() || item.size() == wanted.size() || item[wanted.size()] == '/';
+}
+
+std::string BackupRestore::restored_name(std::string_view chosen_item) const {
+  if (choice_.new_item.empty()) return std::string(chosen_item);
+  return choice_.new_item + std::string(chosen_item.substr(choice_.item.size()));
 }
 
 /// What an interrupted command has written of a service is in the way, unless the service can complete it.
@@ -216,6 +224,7 @@ Task<Status> BackupRestore::send_part(Transfer transfer) {
                                                         {"part", part.name},
                                                         {"home", part.home},
                                                         {"replace", replaces(part.service)},
+                                                        {"renamed", !choice_.new_item.empty()},
                                                         {"restore", is_recorded_ ? progress_.id() : ""}}));
     transfer.request = std::move(opened.head);
     transfer.request["do"] = "write";
@@ -229,7 +238,7 @@ Task<Status> BackupRestore::send_part(Transfer transfer) {
     if (record->is_head()) is_in_chosen_item = is_chosen(record->item);
     has_chosen_item_ |= is_in_chosen_item;
     if (is_in_chosen_item && (record->is_head() || transfer.has_content))
-      append_backup_record(transfer.unsent, record->item, record->value);
+      append_backup_record(transfer.unsent, record->is_head() ? restored_name(record->item) : "", record->value);
     const bool is_due = core_.executor().now() >= transfer.sent_at + restore_keep_alive;
     if (transfer.unsent.size() < Backups::write_bytes_max && !is_due) continue;
     CO_TRY_STATUS(co_await send(transfer, false));

@@ -11,6 +11,7 @@ struct BackupChoice {
   uint32_t number = 0;        // 0: the newest backup, which must be complete
   std::string service;        // empty: all
   std::string item;           // of that service, with the items below it; empty: all
+  std::string new_item{};     // takes the place of `item` in the items; empty: they keep their names
   bool replace = false;       // otherwise data that the cluster has is an error
   bool only_missing = false;  // what the cluster has is left alone, and is no error
 };
@@ -71,6 +72,7 @@ class BackupRestore {
   Status read_manifest();
   Result<std::vector<const Part*>> choose_parts(const std::vector<std::string>& services) const;
   bool is_chosen(std::string_view item) const;
+  std::string restored_name(std::string_view chosen_item) const;
   bool replaces(const std::string& service) const;
   Task<Status> check(std::vector<const Part*> parts, const RestoreRows& restore_rows);
   Task<Status> begin();

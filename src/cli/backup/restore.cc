@@ -1,5 +1,6 @@
 #include <CLI/CLI.hpp>
 #include <boost/json.hpp>
+#include <cctype>
 #include <csignal>
 
 #include "cli/backup/backup_part.h"
@@ -22,6 +23,7 @@ struct RestoreArguments {
   BackupChoice choice;
   PlaceOptions place;
   std::map<std::string, std::string> items;  // of options such as --topic, by their service
+  std::optional<std::string> new_name;
   bool resumes = false, abandons = false;
 
   bool names_backup() const { return options.folders.size() == 1 && BackupFolder::is_at(options.folders.front()); }
@@ -57,6 +59,37 @@ Status choose_item(RestoreArguments& given) {
 }
 
 /// Errors: invalid_argument.
+Result<std::string> new_table_name(const RestoreOptions& options, std::string_view name) {
+  constexpr size_t table_name_bytes_max = 48;
+  if (name.starts_with(options.keyspace + ".")) name.remove_prefix(options.keyspace.size() + 1);
+  const bool is_plain = std::ranges::all_of(name, [](uint8_t c) { return std::isalnum(c) != 0 || c == '_'; });
+  if (is_plain && !name.empty() && name.size() <= table_name_bytes_max) return std::string(name);
+  return fail(ErrorCode::invalid_argument,
+              "a table is restored within its keyspace, under a name of 1 to {} letters, digits and underscores",
+              table_name_bytes_max);
+}
+
+/// Turns --as into the choice's new item. Errors: invalid_argument.
+Status choose_new_name(RestoreArguments& given) {
+  if (!given.new_name) return {};
+  BackupChoice& choice = given.choice;
+  RestoreOptions& options = given.options;
+  if (given.names_backup() && !options.table.empty()) {
+    TRY(options.new_table, new_table_name(options, *given.new_name));
+    choice.new_item = options.keyspace + "/" + options.new_table;
+    return {};
+  }
+  const auto service = std::ranges::find(all_services(), choice.service, &ServiceDescriptor::name);
+  if (choice.item.empty() || service == all_services().end() || !service->backup.is_renamable)
+    return fail(ErrorCode::invalid_argument,
+                "--as renames one --table, --topic, --queue or --directory of a backup, and not /");
+  choice.new_item = *given.new_name;
+  while (choice.new_item.ends_with('/')) choice.new_item.pop_back();
+  if (choice.new_item.empty()) return fail(ErrorCode::invalid_argument, "--as needs a name, which cannot be /");
+  return {};
+}
+
+/// Errors: invalid_argument.
 Status check_restore(RestoreArguments& given) {
   RestoreOptions& options = given.options;
   if (!cql::wire::parse(given.consistency, options.consistency))
@@ -74,7 +107,8 @@ Status check_restore(RestoreArguments& given) {
   }
   if (!options.table.empty() && options.keyspace.empty())
     return fail(ErrorCode::invalid_argument, "--table needs its keyspace: --table KEYSPACE.TABLE");
-  return choose_item(given);
+  TRY_STATUS(choose_item(given));
+  return choose_new_name(given);
 }
 
 void print_restored(const BackupRestore& restore, const RestoreRun& tables, bool json, Duration took) {
@@ -170,6 +204,8 @@ Status restore_backup(RestoreArguments given) {
     const size_t slash = item.find('/');
     given.options.keyspace = item.substr(0, slash);
     given.options.table = slash == std::string::npos ? "" : item.substr(slash + 1);
+    const std::string& new_item = progress.choice.new_item;
+    given.options.new_table = new_item.substr(new_item.find('/') + 1);
   }
   BackupRestore restore(core, client, folder, std::move(progress), !given.options.json);
   RestoreRun tables(core, given.options);
@@ -253,7 +289,8 @@ void add_resume_and_abandon(CLI::App& restore, RestoreArguments& given) {
   CLI::Option* abandon =
       restore.add_flag("--abandon", given.abandons, "Give up all restores that have not ended; takes no folder");
   abandon->excludes(resume)->excludes("folder", "--backup");
-  std::vector<std::string> choices{"--replace", "--service", "--keyspace", "--table", "--replicas", "--schema-only"};
+  std::vector<std::string> choices{"--replace",  "--service",     "--keyspace", "--table",
+                                   "--replicas", "--schema-only", "--as"};
   for (const ServiceDescriptor& service : all_services())
     if (!service.backup.item.empty()) choices.push_back(fmt::format("--{}", service.backup.item));
   for (const std::string& name : choices) restore.get_option(name)->excludes(resume)->excludes(abandon);
@@ -278,6 +315,7 @@ void add_restore(CLI::App& app, Chosen& chosen) {
       restore->add_option("--" + item, given->items[std::string(service.name)], "Only this " + item + " of the backup");
   restore->add_option("--keyspace", options.keyspace, "Only this keyspace");
   restore->add_option("--table", options.table, "KEYSPACE.TABLE: only this table");
+  restore->add_option("--as", given->new_name, "Another name for the chosen table, topic, queue or directory");
   restore->add_option("--consistency", given->consistency, "How many replicas acknowledge each row")
       ->capture_default_str();
   restore

@@ -14,6 +14,14 @@ namespace asterism {
 class FrozenMap;
 class Member;
 
+/// A producer's batches from these sequence numbers on, by partition, are left out of a topic's backup, because its
+/// saved state will write them again. In further partitions all of its batches are.
+struct TopicCut {
+  std::string topic;
+  int64_t producer = 0;
+  std::vector<int32_t> sequences;
+};
+
 class BackupWriter {
  public:
   /// An empty item makes the record content of the head before it. Waits while the command lags behind, and gives the
@@ -24,6 +32,10 @@ class BackupWriter {
   /// Names saved data that is lost with its node, and that no user deletes: `what` is "wallet till of n3". `--keep`
   /// spares the last backup with this id, which must stay the same wherever the data is restored.
   virtual void has_no_replica(std::string id, std::string what) = 0;
+  /// For the services that are saved later in this backup.
+  virtual void cut_topic(TopicCut cut) = 0;
+  /// What the services that were saved before have told.
+  virtual const std::vector<TopicCut>& topic_cuts() const = 0;
 
  protected:
   ~BackupWriter() = default;
@@ -63,6 +75,8 @@ struct RestoreOrder {
   std::string home;      // of the part
   std::string part;      // its name
   bool replace = false;  // otherwise existing data is the error already_exists
+  /// The items have other names than they were saved under; see BackupDeclaration::is_renamable.
+  bool is_renamed = false;
   /// Records in the metadata that the service's `name` rests until the restore ends; see ServiceBackup::wake. Empty if
   /// the restore has no record, as below feature level 18: then nothing may rest. May be repeated. Errors: closed (the
   /// restore was abandoned), too_large, timeout.

@@ -54,13 +54,15 @@ struct ServicePort {
   }
 };
 
-/// A service has a ServiceBackup or says why it needs none. A node does not start with a service that does neither.
+/// A service has a ServiceBackup, or says why it needs none. A node does not start with a service that does neither.
 struct BackupDeclaration {
   /// With "topic", `restore --topic NAME` brings back the item NAME and the items NAME/… alone. Empty: no option.
   std::string_view item{};
   /// Stands before NAME in the item.
   std::string_view item_prefix{};
-  /// Why backups leave the service out.
+  /// `restore --as NAME` works for it: the service takes its names from the items of the heads.
+  bool is_renamable = false;
+  /// Why backups leave the service out, or a part of it.
   std::string_view left_out_because{};
 };
 

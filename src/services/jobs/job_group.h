@@ -11,13 +11,14 @@ class JobGroup {
  public:
   /// The questions that its leader answers. The first byte of a question is one of these, and a varint id follows.
   enum class Question : uint8_t {
-    live = 0,        // varints: the last id, and those of jobs that are not cleaned up
-    list = 1,        // sized proto::Job
-    job = 2,         // proto::Submission without files and splits
-    submission = 3,  // proto::Submission without splits
-    status = 4,      // JSON
-    logs = 5,        // JSON
-    schedules = 6,   // sized proto::Schedule
+    live = 0,            // varints: the last id, and those of jobs that are not cleaned up
+    list = 1,            // sized proto::Job
+    job = 2,             // proto::Submission without files and splits
+    submission = 3,      // proto::Submission without splits
+    status = 4,          // JSON
+    logs = 5,            // JSON
+    schedules = 6,       // sized proto::Schedule
+    whole_schedule = 7,  // ScheduleTable::whole
   };
   using Answer = std::function<Result<Bytes>(JobTable& table, Question question, uint64_t id)>;
 

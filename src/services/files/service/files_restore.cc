@@ -257,11 +257,13 @@ class FilesRestorer {
 
 Task<Status> FilesBackup::check(RestoreOrder, BackupReader& heads) {
   // A lookup would create the namespace.
-  if (!files_.names().group().id()) co_return Status();
+  const bool exists = static_cast<bool>(files_.names().group().id());
   std::optional<std::string> missing;  // the latest directory that the cluster lacks
   while (true) {
     CO_TRY(const std::optional<BackupRecord> head, co_await heads.next_head());
     if (!head) co_return Status();
+    if (!head->item.starts_with('/')) co_return fail(ErrorCode::invalid_argument, "{} is no absolute path", head->item);
+    if (!exists) continue;
     if (missing && lies_below(head->item, *missing)) continue;
     CO_TRY(const SavedEntry saved, decode_saved_entry(*head));
     CO_TRY(const std::optional<Names::Entry> existing, co_await find_if_there(files_, saved.path));

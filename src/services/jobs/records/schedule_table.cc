@@ -51,8 +51,12 @@ void store_position(proto::Schedule& schedule, const proto::Position& position, 
 }
 
 void store_options(uint64_t id, const proto::Change& change, ScheduleTable::Changes& changes) {
-  for (uint32_t step = 0; const proto::Submission& options : change.steps())
+  for (uint32_t step = 0; proto::Submission options : change.steps()) {
+    if (options.has_position())
+      changes.push_back({step_key(id, StepDetail::position, step), options.position().SerializeAsString()});
+    options.clear_position();
     changes.push_back({step_key(id, StepDetail::options, step++), options.SerializeAsString()});
+  }
 }
 
 uint64_t skipped_lines_of(const proto::Job& job) {
@@ -105,7 +109,7 @@ Status check_outputs_are_free(const proto::Schedule& schedule, const std::vector
 }
 
 bool ScheduleTable::takes(proto::Change::Kind kind) {
-  return kind >= proto::Change::ADD_SCHEDULE && kind <= proto::Change::AMEND_SCHEDULE;
+  return kind >= proto::Change::ADD_SCHEDULE && kind <= proto::Change::RESTORE_SCHEDULE;
 }
 
 Result<std::vector<proto::Schedule>> ScheduleTable::all() const {
@@ -142,8 +146,23 @@ Result<proto::Submission> ScheduleTable::next_step(const proto::Schedule& schedu
   return step;
 }
 
+Result<proto::Change> ScheduleTable::whole(uint64_t id) const {
+  TRY(proto::Schedule schedule, find(id));
+  if (schedule.stopped()) return fail(ErrorCode::not_found, "schedule {} was stopped", id);
+  schedule.clear_job();
+  schedule.clear_last_job();
+  proto::Change change;
+  *change.mutable_schedule() = schedule;
+  for (int step = 0; step < schedule.steps_size(); ++step) {
+    schedule.set_step(step);
+    TRY(*change.add_steps(), next_step(schedule));
+  }
+  return change;
+}
+
 Result<uint64_t> ScheduleTable::apply(const proto::Change& change, Changes& changes) const {
-  if (change.kind() == proto::Change::ADD_SCHEDULE) return add(change, changes);
+  if (change.kind() == proto::Change::ADD_SCHEDULE || change.kind() == proto::Change::RESTORE_SCHEDULE)
+    return add(change, changes);
   const uint64_t id = change.job();
   if (change.kind() == proto::Change::PASS_STEP || change.kind() == proto::Change::AMEND_SCHEDULE) {
     TRY_STATUS(change.kind() == proto::Change::PASS_STEP ? pass(change, changes) : amend(change, changes));
@@ -175,9 +194,10 @@ Result<uint64_t> ScheduleTable::add(const proto::Change& change, Changes& change
   if (others.size() >= schedules_max)
     return fail(ErrorCode::too_large, "there are {} schedules: stop one", schedules_max);
   TRY(const auto last, map_.get("m"));
-  added.set_id((last ? ByteReader(*last).varint() : 0) + 1);
+  const bool is_restored = change.kind() == proto::Change::RESTORE_SCHEDULE;
+  added.set_id(std::max((last ? ByteReader(*last).varint() : 0) + 1, is_restored ? added.id() : 0));
   added.set_due_us(change.now_us());
-  added.mutable_folder()->append(std::to_string(added.id()));
+  if (!is_restored) added.mutable_folder()->append(std::to_string(added.id()));
   ByteWriter(changes.emplace_back("m", "").value.value()).varint(added.id());
   store_schedule(added, changes);
   store_options(added.id(), change, changes);

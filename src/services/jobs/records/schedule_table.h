@@ -38,6 +38,8 @@ class ScheduleTable {
   Result<std::vector<proto::Schedule>> all() const;
   /// The arguments, files and position of the schedule's next step.
   Result<proto::Submission> next_step(const proto::Schedule& schedule) const;
+  /// What RESTORE_SCHEDULE takes: the schedule as it is between two runs. Errors: not_found, also if it is stopped.
+  Result<proto::Change> whole(uint64_t id) const;
 
  private:
   Result<proto::Schedule> find(uint64_t id) const;

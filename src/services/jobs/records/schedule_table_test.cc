@@ -94,6 +94,25 @@ TEST_F(Schedules, PositionAndTotalsAdvanceOnlyWithASuccess) {
   EXPECT_EQ(schedule().due_us(), now_us + 55 * second);
 }
 
+TEST_F(Schedules, ARestoredScheduleStandsWhereItsLastRunHadEnded) {
+  succeed(submit(0, 10).value(), 77);
+  pass(1).value();
+  const uint64_t running = submit(2, 20).value();
+  proto::Change saved = table.schedules().whole(1).value();
+  const std::string folder = schedule().folder();
+  succeed(running, 78);
+  apply(proto::Change::STOP_SCHEDULE, 1).value();
+  EXPECT_FALSE(table.schedules().whole(1));
+  apply(proto::Change::FORGET_SCHEDULE, 1).value();
+  saved.mutable_schedule()->set_id(7);
+  EXPECT_EQ(apply(proto::Change::RESTORE_SCHEDULE, 0, saved), 7U);
+  EXPECT_EQ(schedule().job(), 0U);
+  EXPECT_EQ(schedule().folder(), folder);
+  EXPECT_EQ(schedule().steps(0).totals().attempts(0), 77U);
+  EXPECT_EQ(offset(), 10U);
+  EXPECT_EQ(add("another", "/other"), 8U);
+}
+
 TEST_F(Schedules, AnOutdatedPlanIsRefused) {
   const uint64_t job = submit(0, 10).value();
   EXPECT_FALSE(submit(0, 11));

@@ -196,6 +196,10 @@ Result<Bytes> answer_question(const ServiceContext& context, JobTable& table, co
       for (const proto::Schedule& schedule : schedules) out.sized(schedule.SerializeAsString());
       return answer;
     }
+    case JobGroup::Question::whole_schedule: {
+      TRY(const proto::Change whole, table.schedules().whole(id));
+      return whole.SerializeAsString();
+    }
     case JobGroup::Question::job:
     case JobGroup::Question::submission: {
       proto::Submission submission;

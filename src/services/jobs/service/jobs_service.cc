@@ -6,6 +6,7 @@
 #include "services/jobs/schedule_keeper.h"
 #include "services/jobs/service/job_report.h"
 #include "services/jobs/service/job_routes.h"
+#include "services/jobs/service/schedule_backup.h"
 #include "services/jobs/simulation/workload.h"
 
 namespace asterism::jobs {
@@ -28,6 +29,7 @@ class JobsService final : public Service {
     co_return Holdings{.counts = {{"running_jobs", running}, {"ended_jobs", jobs.size() - running}}};
   }
   std::vector<ServiceRoute> routes() override { return routes_.routes(); }
+  ServiceBackup* backup() override { return &backup_; }
   Task<std::vector<std::string>> verify(Instant deadline) override { return group_.verify(deadline); }
   std::map<std::string, std::string> scope_names() const override { return {{"jobs/", "the table of jobs"}}; }
 
@@ -45,19 +47,21 @@ class JobsService final : public Service {
   ScheduleKeeper keeper_{context_, group_};
   Runner runner_{context_, group_};
   JobRoutes routes_{context_, group_};
+  ScheduleBackup backup_{context_, group_};
 };
 
 }  // namespace
 
 ServiceDescriptor describe_jobs() {
-  return {.name = "jobs",
-          .settings = {&job_slots},
-          .data_folder = "jobs",
-          .backup = {.left_out_because = "a job cannot go on in another cluster; its output is saved where it lies"},
-          .memory_share = 28,
-          .defects = defect::of_jobs,
-          .make = make_service<JobsService>,
-          .make_workload = make_job_workload};
+  return {
+      .name = "jobs",
+      .settings = {&job_slots},
+      .data_folder = "jobs",
+      .backup = {.left_out_because = "a job cannot go on in another cluster; its output and its schedule are saved"},
+      .memory_share = 28,
+      .defects = defect::of_jobs,
+      .make = make_service<JobsService>,
+      .make_workload = make_job_workload};
 }
 
 }  // namespace asterism::jobs

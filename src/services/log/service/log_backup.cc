@@ -131,6 +131,26 @@ Task<bool> has_batch(Partition& partition, kafka::RecordBatch header, BytesView 
 
 }  // namespace
 
+/// What the TopicCuts mean for one partition.
+class LogBackup::PartitionCut {
+ public:
+  PartitionCut(const std::vector<TopicCut>& cuts, const std::string& topic, size_t index) {
+    for (const TopicCut& cut : cuts)
+      if (cut.topic == topic) first_sequences_[cut.producer] = index < cut.sequences.size() ? cut.sequences[index] : 0;
+  }
+
+  /// Gets the batches in their order. Sequence numbers wrap, so they are not compared by size.
+  bool leaves_out(const kafka::RecordBatch& batch) {
+    const auto first = first_sequences_.find(batch.producer_id);
+    if (first != first_sequences_.end() && first->second == batch.base_sequence) reached_.insert(batch.producer_id);
+    return reached_.contains(batch.producer_id);
+  }
+
+ private:
+  std::map<int64_t, int32_t> first_sequences_;  // by producer
+  std::set<int64_t> reached_;
+};
+
 /// Appends saved batches to an empty partition, each at the offset that it had.
 class LogBackup::Refill {
  public:
@@ -265,8 +285,9 @@ Task<Status> LogBackup::save_topic(Topic topic, BackupWriter& out) {
       without_quorum.push_back(index);
       continue;
     }
+    PartitionCut cut(out.topic_cuts(), topic.name, index);
     const auto offsets = co_await latest_offsets(group);
-    const Status saved = offsets ? co_await save_partition(group, index, *offsets, out) : fail(offsets.error());
+    const Status saved = offsets ? co_await save_partition(group, index, *offsets, cut, out) : fail(offsets.error());
     if (!saved)
       co_return fail(saved.error().code, "partition {} of topic {}: {}", index, topic.name, saved.error().message);
   }
@@ -282,7 +303,8 @@ Task<Result<LogBackup::Offsets>> LogBackup::latest_offsets(ShardId group) {
   co_return Offsets{.start = in.varint(), .end = in.varint(), .compacted_end = in.at_end() ? 0 : in.varint()};
 }
 
-Task<Status> LogBackup::save_partition(ShardId group, size_t index, Offsets offsets, BackupWriter& out) {
+Task<Status> LogBackup::save_partition(ShardId group, size_t index, Offsets offsets, PartitionCut& cut,
+                                       BackupWriter& out) {
   CO_TRY_STATUS(co_await out.add({}, encode_beginning(index, offsets.start)));
   Bytes record;
   for (uint64_t next = offsets.start, round_start = next; next < offsets.end;) {
@@ -293,7 +315,7 @@ Task<Status> LogBackup::save_partition(ShardId group, size_t index, Offsets offs
       if (now.start <= next) co_return fail(fetched.error());
       const uint64_t end = now.compacted_end == offsets.compacted_end ? offsets.end : now.end;
       co_return co_await save_partition(group, index,
-                                        {.start = now.start, .end = end, .compacted_end = now.compacted_end}, out);
+                                        {.start = now.start, .end = end, .compacted_end = now.compacted_end}, cut, out);
     }
     if (fetched->empty()) co_return fail(ErrorCode::unavailable, "its leader lacks offset {}", next);
     for (BytesView rest = *fetched; !rest.empty();) {
@@ -305,6 +327,8 @@ Task<Status> LogBackup::save_partition(ShardId group, size_t index, Offsets offs
       if (static_cast<uint64_t>(header.base_offset) < next && may_be_repacked) {
         CO_TRY(const Bytes clipped, kafka::clip_batch(header, batch, next));
         record += clipped;
+      } else if (cut.leaves_out(header)) {
+        record += kafka::blank_batch(header);
       } else {
         record += batch;
       }
@@ -328,6 +352,7 @@ Task<Status> LogBackup::check(RestoreOrder, BackupReader& heads) {
   while (true) {
     CO_TRY(const std::optional<BackupRecord> head, co_await heads.next_head());
     if (!head) co_return Status();
+    CO_TRY_STATUS(check_topic_name(head->item));
     if (log_.topics().find(head->item) != nullptr) co_return exists_already("topic " + head->item);
   }
 }
@@ -337,7 +362,8 @@ Task<Status> LogBackup::restore(RestoreOrder order, BackupReader& in) {
     CO_TRY(std::optional<BackupRecord> head, co_await in.next_head());
     if (!head) co_return Status();
     if (order.part != topics_part) {
-      CO_TRY_STATUS(co_await restore_offsets(std::move(*head)));
+      // The groups may be at work on the original.
+      if (!order.is_renamed) CO_TRY_STATUS(co_await restore_offsets(std::move(*head)));
       continue;
     }
     CO_TRY(const Topic topic, co_await create_topic(std::move(*head), order, in));

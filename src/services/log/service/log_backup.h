@@ -22,6 +22,7 @@ class LogBackup final : public ServiceBackup {
   void follow_resting(std::function<bool(const std::string& name)> is_resting) override;
 
  private:
+  class PartitionCut;
   class Refill;
   struct Offsets {
     uint64_t start = 0, end = 0, compacted_end = 0;
@@ -29,7 +30,7 @@ class LogBackup final : public ServiceBackup {
 
   Task<Status> save_offsets(ShardId group, BackupWriter& out);
   Task<Status> save_topic(Topic topic, BackupWriter& out);
-  Task<Status> save_partition(ShardId group, size_t index, Offsets offsets, BackupWriter& out);
+  Task<Status> save_partition(ShardId group, size_t index, Offsets offsets, PartitionCut& cut, BackupWriter& out);
   Task<Result<Offsets>> latest_offsets(ShardId group);
 
   Task<Status> restore_offsets(BackupRecord head);

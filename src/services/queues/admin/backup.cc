@@ -22,6 +22,21 @@ std::string item_of(const proto::QueueName& queue) {
   return escaped(queue.name()) + (queue.vhost() == Topology::default_vhost ? "" : "@" + escaped(queue.vhost()));
 }
 
+/// Of a head. A renamed queue has the name of the item.
+Result<proto::Definition> definition_in(const BackupRecord& head, const RestoreOrder& order) {
+  TRY(auto definition, parsed<proto::Definition>(head.value));
+  if (!order.is_renamed) return definition;
+  const size_t at = head.item.find('@');
+  TRY(const Bytes name, percent_decode(head.item.substr(0, at), false));
+  TRY(const Bytes vhost,
+      at == Bytes::npos ? Bytes(Topology::default_vhost) : percent_decode(head.item.substr(at + 1), false));
+  if (name.empty() || name.size() > name_bytes_max || name.starts_with("amq."))
+    return fail(ErrorCode::invalid_argument, "the name of a queue has 1 to {} bytes, and does not begin with amq.",
+                name_bytes_max);
+  *definition.mutable_queue() = queue_name(vhost, name);
+  return definition;
+}
+
 std::string words_for(const proto::QueueName& queue) { return "queue " + item_of(queue); }
 
 /// For RestoreOrder::put_to_rest. No virtual host has a zero byte in its name.
@@ -130,12 +145,12 @@ Task<Status> QueueBackup::browse(proto::QueueName name, std::function<Task<Statu
   }
 }
 
-Task<Status> QueueBackup::check(RestoreOrder, BackupReader& heads) {
+Task<Status> QueueBackup::check(RestoreOrder order, BackupReader& heads) {
   while (true) {
     CO_TRY(const std::optional<BackupRecord> head, co_await heads.next_head());
     if (!head) co_return Status();
-    if (head->item == topology_item) continue;
-    CO_TRY(const auto definition, parsed<proto::Definition>(head->value));
+    if (head->item == topology_item && !order.is_renamed) continue;
+    CO_TRY(const auto definition, definition_in(*head, order));
     const auto existing = co_await broker_.groups.describe(definition.queue());
     if (existing) co_return exists_already(words_for(definition.queue()));
     if (existing.error().code != ErrorCode::not_found) co_return fail(existing.error());
@@ -146,8 +161,8 @@ Task<Status> QueueBackup::restore(RestoreOrder order, BackupReader& in) {
   while (true) {
     CO_TRY(const std::optional<BackupRecord> head, co_await in.next_head());
     if (!head) co_return Status();
-    if (head->item != topology_item) {
-      CO_TRY(auto definition, parsed<proto::Definition>(head->value));
+    if (head->item != topology_item || order.is_renamed) {
+      CO_TRY(auto definition, definition_in(*head, order));
       CO_TRY_STATUS(co_await restore_queue(std::move(definition), order, in));
       continue;
     }

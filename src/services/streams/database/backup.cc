@@ -2,6 +2,7 @@
 
 #include <set>
 
+#include "services/streams/database/sink_cuts.h"
 #include "services/streams/flow/layout.h"
 #include "services/streams/flow/pair_list.h"
 
@@ -98,13 +99,14 @@ Task<Status> StreamsBackup::save(std::string, BackupWriter& out) {
     if (entry->is_stored()) stores[entry->definition.flow()].push_back(entry->definition.store());
   }
   CO_TRY_STATUS(co_await out.add(streams_part, all.SerializeAsString()));
-  for (auto& [flow, of_flow] : stores)
-    if (const SqlStatus saved = co_await save_flow(flow, std::move(of_flow), out); !saved)
+  for (const uint32_t flow : readers_first(*schema))
+    if (const SqlStatus saved = co_await save_flow(*schema, flow, std::move(stores[flow]), out); !saved)
       co_return fail(ErrorCode::unavailable, "{}", saved.error().message);
   co_return Status();
 }
 
-Task<SqlStatus> StreamsBackup::save_flow(uint32_t flow, std::vector<StoreId> stores, BackupWriter& out) {
+Task<SqlStatus> StreamsBackup::save_flow(const Schema& schema, uint32_t flow, std::vector<StoreId> stores,
+                                         BackupWriter& out) {
   proto::Request::Open open;
   open.set_takes_filling(true);
   for (const StoreId store : stores) {
@@ -116,19 +118,24 @@ Task<SqlStatus> StreamsBackup::save_flow(uint32_t flow, std::vector<StoreId> sto
       range.set_to(layout::end_of(prefix));
     }
   }
+  const int saved_ranges = open.ranges_size();
+  SinkCuts sinks(flows_, client_, schema, flow);
+  CO_TRY_STATUS(co_await sinks.prepare(open));
   CO_TRY(FlowClient::Opened opened, co_await client_.open(flow, open));
-  for (int i = 0; i < open.ranges_size(); ++i) {
+  Bytes number;
+  ByteWriter(number).varint(flow);
+  for (int i = 0; i < saved_ranges; ++i) {
     for (RangeReader range(opened.cursor, std::move(*opened.reply.mutable_pages(i)), open.ranges(i).to());
          !range.has_ended();) {
       CO_TRY(Bytes pairs, co_await range.next());
       if (open.ranges(i).from().starts_with(layout::all_progress)) {
         CO_TRY(pairs, without_row_spans(pairs));
       }
-      Bytes record;
-      ByteWriter(record).varint(flow);
-      if (!pairs.empty()) CO_TRY_STATUS(co_await out.add("", record + pairs));
+      if (!pairs.empty()) CO_TRY_STATUS(co_await out.add("", number + pairs));
     }
   }
+  CO_TRY(const Bytes sent, co_await sinks.finish(opened, out));
+  if (!sent.empty()) CO_TRY_STATUS(co_await out.add("", number + sent));
   co_return SqlStatus();
 }
 
@@ -185,10 +192,11 @@ Task<Status> StreamsBackup::restore_pairs(BytesView record, const std::map<Store
     ByteReader parts(key);
     const BytesView kind = parts.raw(1);
     const auto store = stores.find(parts.u64_be());
-    if (parts.failed() || store == stores.end() || !value)
-      co_return fail(ErrorCode::corrupt, "a saved key is malformed");
-    CO_TRY(const Bytes restored, without_topic_ids(key, std::move(*value)));
-    moved.add(layout::numbered(Bytes(kind), store->second).append(parts.rest()), restored);
+    if (parts.failed() || store == stores.end()) co_return fail(ErrorCode::corrupt, "a saved key is malformed");
+    if (value) {
+      CO_TRY(value, without_topic_ids(key, std::move(*value)));
+    }
+    moved.add(layout::numbered(Bytes(kind), store->second).append(parts.rest()), value);
   }
   proto::Command command;
   command.set_restore(moved.take());

@@ -1,5 +1,6 @@
 // Streams in a backup: one part with one item. Its head is a proto::CatalogChange that puts all relations. Each content
-// record is a flow's number as a varint, and a pair list of that flow's keys. A flow is read at one step.
+// record is a flow's number as a varint, and a pair list of that flow's keys. A flow is read at one step; its last
+// record may change or remove keys of its sinks (sink_cuts.h).
 #pragma once
 
 #include "front/service/service_backup.h"
@@ -20,7 +21,7 @@ class StreamsBackup final : public ServiceBackup {
   bool starts_at_once() const override { return true; }
 
  private:
-  Task<SqlStatus> save_flow(uint32_t flow, std::vector<StoreId> stores, BackupWriter& out);
+  Task<SqlStatus> save_flow(const Schema& schema, uint32_t flow, std::vector<StoreId> stores, BackupWriter& out);
   Task<Status> restore_pairs(BytesView record, const std::map<StoreId, StoreId>& stores);
 
   Flows& flows_;

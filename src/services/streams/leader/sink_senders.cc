@@ -5,6 +5,7 @@
 #include "front/service/neighbours.h"
 #include "services/streams/defects.h"
 #include "services/streams/flow/layout.h"
+#include "services/streams/flow/topic_sink.h"
 #include "services/streams/leader/cql_sink.h"
 
 namespace asterism::streams {
@@ -77,14 +78,6 @@ Task<void> SinkSenders::send_all(std::shared_ptr<const Entry> view) {
   refusals_.erase(store);
 }
 
-Task<Status> SinkSenders::commit(StoreId store, proto::SinkState state) {
-  proto::Command command;
-  state.set_revision(state.revision() + 1);
-  command.mutable_sent()->set_store(store);
-  *command.mutable_sent()->mutable_state() = std::move(state);
-  co_return co_await flows_.propose(flow_, command);
-}
-
 Task<Status> SinkSenders::send(const Entry& view, Next next) {
   const StoreId store = view.definition.store();
   const bool awaits_step = refusals_.contains(store) && refusals_.at(store).entry == next.state.next_entry();
@@ -104,9 +97,8 @@ Task<Status> SinkSenders::send(const Entry& view, Next next) {
     note_refusal(view, next);
     co_return Status();
   }
-  next.state.set_next_entry(next.state.next_entry() + 1);
-  next.state.set_sent_records(next.state.sent_records() + static_cast<uint64_t>(next.entry.records_size()));
-  co_return co_await commit(store, std::move(next.state));
+  pass_entry(next.entry, next.state);
+  co_return co_await commit_sink(flows_, view, next.state);
 }
 
 void SinkSenders::note_refusal(const Entry& view, const Next& next) {
@@ -131,38 +123,15 @@ Task<Status> SinkSenders::send_to_topic(const Entry& view, Next& next) {
     CO_TRY_STATUS(co_await flows_.catalog.sync());
     CO_TRY(topic, co_await topics.describe(user, name, Permission::write));
   }
-  if (topic.id != state.topic_id()) {
-    CO_TRY(const int64_t producer, co_await topics.new_producer());
-    state.set_topic_id(topic.id);
-    state.set_producer(producer);
-    state.clear_sequences();
-    state.mutable_sequences()->Resize(topic.partitions, 0);
-    CO_TRY_STATUS(co_await commit(view.definition.store(), state));
-    state.set_revision(state.revision() + 1);
-  }
+  if (topic.id != state.topic_id()) CO_TRY_STATUS(co_await begin_producer(flows_, view, state));
   if (flows_.context.defects.has(defect::new_sink_producer) && !own_producer_) {
     CO_TRY(own_producer_, co_await topics.new_producer());
   }
 
-  std::map<int32_t, std::vector<TopicAccess::Record>> by_partition;
-  for (const proto::Outgoing::Record& record : next.entry.records()) {
-    const bool has_key = !record.key().empty();
-    const int32_t partition =
-        has_key ? topics.partition_of(record.key(), state.sequences_size())
-                : static_cast<int32_t>(record.spread() % static_cast<uint32_t>(state.sequences_size()));
-    by_partition[partition].push_back({.key = has_key ? std::optional(record.key()) : std::nullopt,
-                                       .value = record.has_value() ? std::optional(record.value()) : std::nullopt,
-                                       .timestamp_ms = next.entry.time_us() / 1000});
-  }
   std::deque<Task<Status>> appends;
-  for (auto& [partition, records] : by_partition) {
-    const int32_t first = state.sequences(partition);
-    state.set_sequences(partition, static_cast<int32_t>((static_cast<size_t>(first) + records.size()) & INT32_MAX));
-    appends.push_back(topics.append_once(user, name,
-                                         {.partition = partition,
-                                          .producer = own_producer_.value_or(state.producer()),
-                                          .first_sequence = first,
-                                          .records = std::move(records)}));
+  for (TopicAccess::Numbered& batch : number_batches(topics, next.entry, state)) {
+    batch.producer = own_producer_.value_or(batch.producer);
+    appends.push_back(topics.append_once(user, name, std::move(batch)));
   }
   if (topic.partitions > state.sequences_size()) state.mutable_sequences()->Resize(topic.partitions, 0);
   co_return co_await run_calls(flows_.context.executor, std::move(appends));

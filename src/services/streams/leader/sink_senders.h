@@ -35,7 +35,6 @@ class SinkSenders {
   void note_refusal(const Entry& view, const Next& next);
   Task<Status> send_to_topic(const Entry& view, Next& next);
   Task<Status> send_to_table(const Entry& view, Next& next);
-  Task<Status> commit(StoreId store, proto::SinkState state);
 
   Flows& flows_;
   const uint32_t flow_;

@@ -280,6 +280,25 @@ Task<Status> RestoreRun::make_keyspace(std::string name) {
   co_return co_await read_target();
 }
 
+TablePtr RestoreRun::target_table(const TableName& name) const {
+  return target_schema_->table(name.first, options_.new_table.empty() ? name.second : options_.new_table);
+}
+
+tables::Table RestoreRun::table_to_make(const TableName& name) {
+  tables::Table table = *saved_table(name);
+  if (options_.new_table.empty() || options_.new_table == table.name) return table;
+  table.name = options_.new_table;
+  // The bytes with the UUID's version and variant stay.
+  for (const size_t place : {0, 1, 2, 3, 4, 5, 10, 11, 12, 13, 14, 15})
+    table.id.at(place) = static_cast<char>(core_.random().next());
+  if (!table.indexes.empty() || !table.views.empty())
+    notes_.push_back(fmt::format("{}.{} lacks the indexes and views of {}, since their names cannot be used twice",
+                                 table.keyspace, table.name, name.second));
+  table.indexes.clear();
+  table.views.clear();
+  return table;
+}
+
 Task<Status> RestoreRun::make_missing() {
   CO_TRY(const auto types, types_to_make());
   if (is_backup_)
@@ -290,13 +309,13 @@ Task<Status> RestoreRun::make_missing() {
   }
   bool made = false;
   for (const TableName& name : tables_) {
-    if (target_schema_->table(name.first, name.second)) continue;
+    if (target_table(name)) continue;
     made = true;
     CO_TRY_STATUS(co_await make_keyspace(name.first));
-    const TablePtr table = saved_table(name);
-    CO_TRY_STATUS(co_await create(Schema::create_table(*table), "table " + name.first + "." + name.second));
-    for (const auto& index : table->indexes) note(fmt::format("index {}.{} is made", name.first, index.name));
-    for (const auto& view : table->views) note(fmt::format("view {}.{} is made", name.first, view.name));
+    const tables::Table table = table_to_make(name);
+    CO_TRY_STATUS(co_await create(Schema::create_table(table), "table " + name.first + "." + table.name));
+    for (const auto& index : table.indexes) note(fmt::format("index {}.{} is made", name.first, index.name));
+    for (const auto& view : table.views) note(fmt::format("view {}.{} is made", name.first, view.name));
     ++tables_made_;
   }
   if (made) CO_TRY_STATUS(co_await read_target());
@@ -306,7 +325,7 @@ Task<Status> RestoreRun::make_missing() {
 /// Every folder has numbers and columns of its own, because a table may have changed between two nodes' copies.
 Status RestoreRun::map_tables() {
   for (const TableName& name : tables_) {
-    const TablePtr to = target_schema_->table(name.first, name.second);
+    const TablePtr to = target_table(name);
     if (!to) return fail(ErrorCode::not_found, "{}.{} was dropped meanwhile", name.first, name.second);
     for (const auto& folder : folders_) {
       const TablePtr saved = folder->schema().table(name.first, name.second);
@@ -323,7 +342,7 @@ Status RestoreRun::map_tables() {
 Task<Status> RestoreRun::write_tables() {
   for (const TableName& name : tables_) {
     doing_ = name.first + "." + name.second;
-    const TablePtr to = target_schema_->table(name.first, name.second);
+    const TablePtr to = target_table(name);
     std::vector<RestoreSource> sources;
     for (const auto& folder : folders_)
       if (const TablePtr saved = folder->schema().table(name.first, name.second))

@@ -21,6 +21,7 @@ struct RestoreOptions {
   std::string data = default_data_folder;
   std::vector<std::string> folders;
   std::string keyspace, table;  // empty: all
+  std::string new_table;        // the name that `table` gets; empty: its own
   tables::Consistency consistency = tables::Consistency::quorum;
   uint32_t replicas = 0;  // of keyspaces that are made; 0: as they were
   uint32_t concurrency = 8;
@@ -67,6 +68,8 @@ class RestoreRun {
   Result<std::vector<tables::TypeDefinition>> types_to_make() const;
   const tables::Keyspace& saved_keyspace(const std::string& name) const;
   tables::TablePtr saved_table(const TableName& name) const;
+  tables::TablePtr target_table(const TableName& name) const;
+  tables::Table table_to_make(const TableName& name);
   Status map_tables();
   Task<Status> write_tables();
   Task<Status> write_hints();
