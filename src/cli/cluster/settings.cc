@@ -59,7 +59,8 @@ void add_settings(CLI::App& app, Chosen& chosen) {
       "that\n"
       "move to it (64). It holds at once, also for a change that is under way.\n"
       "names_in_metrics: on where metrics may name queues and consumer groups although clients must log in (off).\n"
-      "step_aside: on, or off where a node with a sick disk or a broken link shall only be reported.");
+      "step_aside: on, or off where a node with a sick disk or a broken link shall only be reported.\n"
+      "strict_access: on where roles shall need a grant for the files of others, for / and for wallets (off).");
   when_chosen(*settings, chosen, [options] { return run_settings(*options); });
 }
 

@@ -23,6 +23,8 @@ struct ClusterSettings {
   bool step_aside = true;
   /// Metrics name queues and consumer groups also where clients must log in, although their page needs no login.
   bool names_in_metrics = false;
+  /// With logins, a role needs a grant for the files of others and for wallets.
+  bool strict_access = false;
 
   /// Earlier versions fail on a setting that they do not know.
   static FeatureLevel level_of(std::string_view name);

@@ -164,4 +164,9 @@ class Principal {
   mutable RightsPtr rights_;
 };
 
+/// Empty for a client that did not have to log in.
+inline std::string_view role_name(const std::optional<Principal>& user) {
+  return user ? std::string_view(user->role()) : std::string_view();
+}
+
 }  // namespace asterism

@@ -10,11 +10,14 @@
 
 #include "engine/base/buffer.h"
 #include "engine/base/id.h"
+#include "engine/ports/network.h"
 #include "engine/runtime/task.h"
 #include "front/access/access.h"
 #include "services/files/names.h"
 
 namespace asterism {
+
+inline constexpr std::string_view file_resources = "files";
 
 /// The user of an operation. Authentication is left to the protocol.
 struct FileUser {
@@ -30,6 +33,10 @@ struct FileUser {
     std::string writer{};
     uint64_t epoch = 0;
   } fence{};
+  /// The role that has logged in, whose grants count with `strict_access`.
+  std::optional<Principal> login{};
+  /// Of the client, for the audit log. Without a host the node itself acts, and nothing is recorded.
+  Address from{};
 
   /// For protocols that believe what clients say: "root" and "hdfs" are administrators, each user has its own group.
   static FileUser named(std::string name);

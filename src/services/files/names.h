@@ -86,6 +86,9 @@ class Names {
     bool administrator = false;  // may do everything
     WallTime now;
     uint8_t format = steps_format;  // the newest that every replica reads
+    /// Bits of the mode for others that do not count: 4 to read, 2 to write. Sticky directories such as /tmp keep them,
+    /// and all may list the root.
+    uint8_t withheld = 0;
   };
 
   enum class Kind : uint8_t {

@@ -1,6 +1,7 @@
 #include "services/files/names_client.h"
 
 #include "engine/runtime/run_to_end.h"
+#include "front/access/resource_pattern.h"
 #include "front/service/fence.h"
 #include "services/files/piece_network.h"
 
@@ -16,6 +17,24 @@ Result<files::proto::Answer> decode_answer(const Result<Bytes>& bytes) {
   files::proto::Answer answer;
   if (!answer.ParseFromString(*bytes)) return fail(ErrorCode::corrupt, "a malformed answer about names");
   return answer;
+}
+
+/// See Names::Caller::withheld. A grant on a directory covers what is below it.
+uint32_t withheld_at(const Principal& login, std::string_view path) {
+  const auto lacks = [&](Permission permission) {
+    return !any_of_path(path, [&](std::string_view each) {
+      return login.may(permission, named_resource(file_resources, each.empty() ? "/" : each));
+    });
+  };
+  return (lacks(Permission::read) ? 4 : 0) | (lacks(Permission::write) ? 2 : 0);
+}
+
+uint32_t withheld_in(const Principal& login, const files::proto::Step& step) {
+  uint32_t withheld = withheld_at(login, step.path());
+  if (step.has_rename()) withheld |= withheld_at(login, step.rename().to());
+  if (step.has_link()) withheld |= withheld_at(login, step.link().to());
+  for (const std::string& source : step.concatenate().sources()) withheld |= withheld_at(login, source);
+  return withheld;
 }
 
 }  // namespace
@@ -87,6 +106,10 @@ void NamesClient::set_caller(const FileUser& user, files::proto::Caller& caller)
   }
 }
 
+bool NamesClient::is_restricted(const FileUser& user) const {
+  return user.login && !user.administrator && context_.has_strict_access();
+}
+
 Task<Status> NamesClient::create(Instant deadline) {
   // The first steps use the newest format if the cluster is about to allow it.
   (void)co_await context_.member.wait_for_level(blocks_feature_level, deadline);
@@ -112,6 +135,7 @@ Task<Result<NamesClient::Answer>> NamesClient::take(FileUser user, Step step) {
   group::CommandId id{context_.random.next(), context_.random.next()};
   if (user.request != 0) id = {user.request, static_cast<uint64_t>(step.step_case())};
   set_caller(user, *step.mutable_caller());
+  if (is_restricted(user)) step.mutable_caller()->set_withheld(withheld_in(*user.login, step));
   const Bytes command = step.SerializeAsString();
   step.clear_step();  // it may have a small file's bytes
   if (is_full()) CO_TRY_STATUS(co_await check_disks());
@@ -130,6 +154,7 @@ Task<Result<NamesClient::Answer>> NamesClient::ask(FileUser user, Question quest
   // A caller that asks in a loop must not hold the event loop.
   if (group_.is_leader()) co_await yield_now();
   set_caller(user, *question.mutable_caller());
+  if (is_restricted(user)) question.mutable_caller()->set_withheld(withheld_at(*user.login, question.path()));
   const NamesMachine* machine = led();
   if (machine != nullptr && context_.member.local_groups.is_current(group_.id())) {
     ASSERT(!machine->gives_way());  // so no command is half applied

@@ -55,6 +55,7 @@ class NamesClient {
   /// Errors: no_space.
   Task<Status> check_disks();
   Task<void> make_first_directories(Instant deadline);
+  bool is_restricted(const FileUser& user) const;
   void set_caller(const FileUser& user, files::proto::Caller& caller) const;
 
   ServiceContext& context_;

@@ -33,7 +33,8 @@ Names::Caller from_proto(const files::proto::Caller& caller) {
       .groups = {caller.groups().begin(), caller.groups().end()},
       .administrator = caller.administrator(),
       .now = {caller.now_us()},
-      .format = static_cast<uint8_t>(std::clamp<uint32_t>(caller.format(), Names::first_format, Names::clones_format))};
+      .format = static_cast<uint8_t>(std::clamp<uint32_t>(caller.format(), Names::first_format, Names::clones_format)),
+      .withheld = static_cast<uint8_t>(caller.withheld())};
   return out;
 }
 

@@ -102,6 +102,11 @@ bool belongs_to(const Names::Caller& caller, BytesView group) {
   return std::ranges::find(caller.groups, group) != caller.groups.end();
 }
 
+static uint16_t withheld_at(const Names::Caller& caller, const Names::Entry& entry) {
+  if (entry.id == root_id) return caller.withheld & writable;
+  return entry.kind == Names::Kind::directory && (entry.mode & sticky) != 0 ? 0 : caller.withheld;
+}
+
 bool may(const Names::Caller& caller, const Names::Entry& entry, uint16_t access) {
   if (caller.administrator) return true;
   uint16_t granted = entry.mode;
@@ -109,6 +114,8 @@ bool may(const Names::Caller& caller, const Names::Entry& entry, uint16_t access
     granted >>= 6;
   else if (belongs_to(caller, entry.group))
     granted >>= 3;
+  else
+    granted &= ~withheld_at(caller, entry);
   return (granted & access) == access;
 }
 

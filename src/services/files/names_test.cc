@@ -169,6 +169,27 @@ TEST_F(NamesTest, InAStickyDirectoryOnlyOwnersRemoveAndRename) {
   EXPECT_TRUE(names.rename(user("ann"), "/tmp/ann", "/tmp/c", false));
 }
 
+TEST_F(NamesTest, WithheldBitsCountOnlyInStickyDirectoriesAndToListTheRoot) {
+  ASSERT_TRUE(names.set_mode(administrator(), "/", 01777));
+  make_directory("/tmp", 01777);
+  make_directory("/open", 0777);
+  make_file("/open/file");
+  Names::Caller ann = user("ann");
+  ann.withheld = 4 | 2;
+  EXPECT_TRUE(names.list(ann, "/", "", 10));
+  EXPECT_TRUE(names.find(ann, "/open/file"));
+  EXPECT_TRUE(names.make_file(ann, "/tmp/own", 0644, {}));
+  EXPECT_TRUE(names.read(ann, "/tmp/own"));
+  EXPECT_EQ(code_of(names.make_file(ann, "/own", 0644, {})), ErrorCode::unauthorized);
+  EXPECT_EQ(code_of(names.list(ann, "/open", "", 10)), ErrorCode::unauthorized);
+  EXPECT_EQ(code_of(names.read(ann, "/open/file")), ErrorCode::unauthorized);
+  EXPECT_EQ(code_of(names.remove(ann, "/open/file", false)), ErrorCode::unauthorized);
+  const uint64_t id = names.find(ann, "/open/file").value().id;
+  EXPECT_EQ(code_of(names.read(ann, Names::path_by_id(id))), ErrorCode::unauthorized);
+  ASSERT_TRUE(names.set_owner(administrator(), "/open/file", "", "staff"));
+  EXPECT_TRUE(names.read(ann, "/open/file")) << "the bits of the group count";
+}
+
 TEST_F(NamesTest, WritingAndGivingAwayClearSetuid) {
   ASSERT_TRUE(names.set_mode(administrator(), "/", 0777));
   ASSERT_TRUE(names.make_file(user("ann"), "/tool", 06755, {}));

@@ -146,7 +146,7 @@ ServiceDescriptor describe_ledgers() {
                 {.name = "bitcoin_zmq_tx", .clients = "subscribers by ZMQ to Bitcoin's transactions", .plain = true}},
       .settings = {&ethereum_mining, &ethereum_fork_url, &ethereum_fork_block, &ethereum_chain_id, &ethereum_base_fee,
                    &ethereum_mnemonic, &ethereum_code_size_limit, &ethereum_genesis_json},
-      .resources = {chain_resources},
+      .resources = {chain_resources, wallet_resources},
       .data_folder = ledgers_folder,
       .backup = {.item = "wallet", .item_prefix = bitcoin::wallet_item},
       .lost_with_machines = "the Bitcoin wallets of the machines that are gone",

@@ -63,6 +63,45 @@ Outcome<array> arrange(Json params, const std::vector<Parameter>& parameters) {
   return values;
 }
 
+Task<Outcome<Json>> run_durably(const Method& method, const Call& call) {
+  auto outcome = method.run != nullptr ? method.run(call) : co_await method.run_long(call);
+  if (method.changes) CO_TRY_STATUS(co_await call.node.durable());
+  co_return outcome;
+}
+
+/// None if the method lists wallets, or is going to fail for want of one.
+std::optional<std::string> wallet_used_by(const Method& method, const Call& call) {
+  if (method.name == "listwallets" || method.name == "listwalletdir") return std::nullopt;
+  if (method.name == "createwallet" || method.name == "loadwallet" || method.name == "unloadwallet")
+    return call.params.text_or(0, call.wallet_name.value_or("")).value_or("");
+  if (call.wallet_name) return call.wallet_name;
+  const Outcome<Wallet*> only = call.wallet();
+  return only ? std::optional((*only)->name()) : std::nullopt;
+}
+
+Permission permission_for(const Method& method) {
+  const bool reads = method.name.starts_with("get") || method.name.starts_with("list");
+  // The descriptors may have the private keys.
+  return reads && !method.changes && method.name != "listdescriptors" ? Permission::read : Permission::write;
+}
+
+Task<Outcome<Json>> run_on_wallet(const Method& method, Call& call, const ledgers::Caller& caller) {
+  constexpr std::string_view audited[] = {"createwallet", "loadwallet", "unloadwallet", "importdescriptors",
+                                          "listdescriptors"};
+  const std::optional<std::string> wallet = wallet_used_by(method, call);
+  if (!wallet) co_return co_await run_durably(method, call);
+  // Another wallet may be the only one after a wait.
+  call.wallet_name = wallet;
+  const Status allowed = caller.check_wallet(permission_for(method), *wallet);
+  if (!allowed) co_return refuse(Code::wallet, "{}", caller.audit(method.name, *wallet).end(allowed).error().message);
+  CO_TRY_STATUS(co_await follow_chain(call));
+  if (std::ranges::count(audited, method.name) == 0) co_return co_await run_durably(method, call);
+  AuditedAct act = caller.audit(method.name, *wallet);
+  Outcome<Json> outcome = co_await run_durably(method, call);
+  (void)act.end(outcome ? Status() : fail(ErrorCode::invalid_argument, "{}", outcome.error().message));
+  co_return outcome;
+}
+
 }  // namespace
 
 Task<Status> follow_chain(const Call& call) {
@@ -97,7 +136,7 @@ Outcome<Json> Methods::help(const Params& params) const {
   return Json(text);
 }
 
-Task<Outcome<Json>> Methods::run(std::string_view name, Json params, Call call) const {
+Task<Outcome<Json>> Methods::run(std::string_view name, Json params, Call call, const ledgers::Caller& caller) const {
   if (name == "help") co_return help(Params(params.is_array() ? std::move(params.get_array()) : array{}));
   const auto found = known_.find(name);
   if (found == known_.end()) co_return refuse(Code::method, "Method not found");
@@ -107,10 +146,8 @@ Task<Outcome<Json>> Methods::run(std::string_view name, Json params, Call call) 
   const auto needed = static_cast<size_t>(std::ranges::count_if(parameters, &Parameter::is_needed));
   if (values.size() < needed || values.size() > parameters.size()) co_return refuse(Code::misc, "{}", usage(method));
   call.params = Params(std::move(values));
-  if (found->second.is_about_wallets) CO_TRY_STATUS(co_await follow_chain(call));
-  auto outcome = method.run != nullptr ? method.run(call) : co_await method.run_long(call);
-  if (method.changes) CO_TRY_STATUS(co_await call.node.durable());
-  co_return outcome;
+  if (found->second.is_about_wallets) co_return co_await run_on_wallet(method, call, caller);
+  co_return co_await run_durably(method, call);
 }
 
 }  // namespace asterism::bitcoin::rpc

@@ -187,11 +187,12 @@ Task<Json> Server::answer_one(Json& request, const std::optional<std::string>& w
 
 Task<Outcome<Json>> Server::run_as(const ledgers::Caller& caller, std::string_view name, Json params, Call call) {
   if (std::ranges::count(rewriting_methods, name) == 0)
-    co_return co_await methods_.run(name, std::move(params), std::move(call));
-  ledgers::AuditedRewrite rewrite(caller, name);
-  if (const Status allowed = rewrite.authorize(); !allowed) co_return refuse(Code::misc, "{}", allowed.error().message);
-  Outcome<Json> outcome = co_await methods_.run(name, std::move(params), std::move(call));
-  rewrite.set_outcome(outcome ? Status() : fail(ErrorCode::invalid_argument, "{}", outcome.error().message));
+    co_return co_await methods_.run(name, std::move(params), std::move(call), caller);
+  AuditedAct act = caller.audit(name);
+  if (const Status allowed = caller.check_rewrite(name); !allowed)
+    co_return refuse(Code::misc, "{}", act.end(allowed).error().message);
+  Outcome<Json> outcome = co_await methods_.run(name, std::move(params), std::move(call), caller);
+  (void)act.end(outcome ? Status() : fail(ErrorCode::invalid_argument, "{}", outcome.error().message));
   co_return outcome;
 }
 

@@ -18,7 +18,7 @@ class Methods {
   Methods();
 
   /// `params` by place or by name. The method's changes are on disk when this completes.
-  Task<Outcome<Json>> run(std::string_view name, Json params, Call call) const;
+  Task<Outcome<Json>> run(std::string_view name, Json params, Call call, const ledgers::Caller& caller) const;
 
  private:
   struct Known {
