@@ -55,6 +55,8 @@ Task<HttpResponse> ConsoleFace::act_on_node(HttpRequest request) {
   const size_t slash = std::min(rest.find('/'), rest.size());
   const boost::json::object question{{"node", rest.substr(0, slash)},
                                      {"action", rest.substr(std::min(slash + 1, rest.size()))}};
+  // Before the act, which may end this node.
+  node_.audit().change("", request.from, fmt::format("CONSOLE {}", rest), {});
   auto answer = co_await environment_->ask_supervisor(boost::json::serialize(question));
   if (!answer) co_return json_error(503, answer.error().message);
   boost::json::error_code bad;

@@ -6,6 +6,7 @@
 #include "front/access/over_limit.h"
 #include "front/service/json_router.h"
 #include "front/service/request_parts.h"
+#include "node/audit_trail.h"
 #include "node/backups.h"
 #include "node/member_requests.h"
 #include "node/node_rpc.h"
@@ -136,6 +137,33 @@ void HttpFace::add_overview_routes(HttpRouter& router) {
   router.add(HttpMethod::post, "/stories/", guarded(std::bind_front(&StoryRequests::run, &stories_), false));
 }
 
+/// The routes by which a superuser changes the cluster.
+void HttpFace::add_acts(HttpRouter& router) {
+  const auto add = [&](std::string path, RouteAct act, HttpHandler handler) {
+    router.add(HttpMethod::post, std::move(path),
+               audited(guarded(std::move(handler), true), std::move(act), node_.audit(), guard_));
+  };
+  add("/verify", {.words = "VERIFY", .subjects = {"accept_losses"}, .needs_subject = true},
+      [this](HttpRequest request) { return verify(std::move(request)); });
+  add("/drain", {"DRAIN THIS NODE", {"force"}},
+      [this](HttpRequest request) -> Task<HttpResponse> { co_return begin_drain(request); });
+  add("/recover", {"RECOVER", {"lose_data"}},
+      [this](HttpRequest request) { return recover_groups(node_, ports_.executor, std::move(request)); });
+  add("/settings", {"SET SETTING", {"name", "value"}},
+      [this](HttpRequest request) { return change_setting(node_, ports_.executor, std::move(request)); });
+  constexpr std::pair<MemberAction, std::string_view> member_acts[] = {{MemberAction::add, "ADD NODE"},
+                                                                       {MemberAction::remove, "DECOMMISSION NODE"},
+                                                                       {MemberAction::remove_dead, "REMOVE DEAD NODE"},
+                                                                       {MemberAction::give_up, "GIVE UP NODE"},
+                                                                       {MemberAction::cancel, "CANCEL CHANGE OF NODE"},
+                                                                       {MemberAction::rebalance, "REBALANCE"}};
+  for (const auto& act : member_acts)
+    add(std::string("/members/") + to_string(act.first), {act.second, {"name", "replaces", "lose_data"}},
+        [this, action = act.first](HttpRequest request) {
+          return change_members(node_, ports_.executor, action, std::move(request));
+        });
+}
+
 HttpRouter HttpFace::routes(bool outside) {
   HttpRouter router;
   const auto status = [this](HttpRequest) -> Task<HttpResponse> {
@@ -155,10 +183,11 @@ HttpRouter HttpFace::routes(bool outside) {
   };
   const bool is_forwarded = !node_.config().advertise.empty() && !node_.config().insecure;
   router.add(HttpMethod::get, "/metrics", outside || is_forwarded ? guarded(metrics, false) : metrics);
-  router.add(HttpMethod::post, "/verify",
-             guarded([this](HttpRequest request) { return verify(std::move(request)); }, true));
-  const auto drain = [this](HttpRequest request) -> Task<HttpResponse> { co_return begin_drain(request); };
-  router.add(HttpMethod::post, "/drain", guarded(drain, true));
+  add_acts(router);
+  const auto trail = [this](HttpRequest request) {
+    return audit_trail_page(node_, ports_.executor, std::move(request));
+  };
+  router.add(HttpMethod::get, "/audit", guarded(trail, true));
   console_.add_routes(router);
   if (joins_ != nullptr) {
     joins_->add_routes(router);
@@ -166,30 +195,16 @@ HttpRouter HttpFace::routes(bool outside) {
   }
   node_.shard_service().add_routes(router);
   if (operator_routes_) operator_routes_->add(router, "/backup", std::bind_front(&HttpFace::call_backups, this));
-  for (const MemberAction action : {MemberAction::add, MemberAction::remove, MemberAction::remove_dead,
-                                    MemberAction::give_up, MemberAction::cancel, MemberAction::rebalance})
-    router.add(
-        HttpMethod::post, std::string("/members/") + to_string(action),
-        guarded([this, action](
-                    HttpRequest request) { return change_members(node_, ports_.executor, action, std::move(request)); },
-                true));
-  const auto recover = [this](HttpRequest request) {
-    return recover_groups(node_, ports_.executor, std::move(request));
-  };
-  router.add(HttpMethod::post, "/recover", guarded(recover, true));
   router.add(HttpMethod::post, "/rescue", guarded(rescue_handler(node_, ports_.executor), true));
   const auto balance = [this](HttpRequest) { return balance_page(node_, ports_.executor); };
   router.add(HttpMethod::get, "/balance", guarded(balance, false));
-  const auto settings = [this](HttpRequest request) {
-    return change_setting(node_, ports_.executor, std::move(request));
-  };
-  router.add(HttpMethod::post, "/settings", guarded(settings, true));
   const auto password = [this](HttpRequest request) {
     return reset_password(node_, ports_.executor, std::move(request));
   };
   router.add(HttpMethod::post, "/password", guarded(password, true));
   for (ServiceRoute& route : node_.service_routes())
-    router.add(route.method, route.path, guarded(std::move(route.handler), route.superuser));
+    router.add(route.method, route.path,
+               audited(guarded(std::move(route.handler), route.superuser), route.act, node_.audit(), guard_));
   return router;
 }
 

@@ -26,6 +26,7 @@ class HttpFace {
   /// `outside`: for `outside_http_`, where metrics need a login too.
   HttpRouter routes(bool outside);
   void add_overview_routes(HttpRouter& router);
+  void add_acts(HttpRouter& router);
   /// `superuser`: it changes something.
   HttpHandler guarded(HttpHandler handler, bool superuser);
   HttpResponse begin_drain(const HttpRequest& request);

@@ -3,6 +3,7 @@
 #include "engine/cluster/group_load.h"
 #include "engine/runtime/io.h"
 #include "front/service/services.h"
+#include "node/audit_trail.h"
 #include "node/node_parts.h"
 #include "node/node_rpc.h"
 
@@ -50,6 +51,9 @@ void Node::Parts::make_parts() {
                      [this](RpcRequest) -> Task<Result<Bytes>> { co_return boost::json::serialize(load_object()); });
   member->rpc.handle(rpc_method::node_history,
                      [this](RpcRequest) -> Task<Result<Bytes>> { co_return boost::json::serialize(history_object()); });
+  member->rpc.handle(rpc_method::node_audit, [this](RpcRequest request) {
+    return serve_audit_trail(tuning.environment, ports.disk, std::move(request.payload));
+  });
   member->rpc.handle(rpc_method::node_signs, [this](RpcRequest) -> Task<Result<Bytes>> {
     co_return Bytes(tuning.environment != nullptr && tuning.environment->can_sign() ? "yes" : "");
   });
@@ -97,6 +101,7 @@ ServiceContext Node::Parts::context_for(const ServiceDescriptor& service) {
           .access = access,
           .logins = config.authentication ? authenticator.get() : nullptr,
           .http_guard = *http_guard,
+          .audit = tuning.audit,
           .memory_bytes = tuning.memory_bytes / 256 * service.memory_share,
           .large_requests = &large_requests,
           .outside = ports.outside,
@@ -115,9 +120,14 @@ void Node::Parts::make_backups() {
   backups = std::make_unique<Backups>(*member, access, config.cluster_name);
   for (const ServiceDescriptor& service : all_services()) {
     ServiceBackup* backup = services.find(service.name)->second->backup();
-    ASSERT((backup != nullptr) == service.backup.left_out_because.empty());
+    ASSERT(backup != nullptr || !service.backup.left_out_because.empty());
     if (backup != nullptr) backups->add(std::string(service.name), *backup);
   }
+}
+
+Task<Status> Node::prepare_growth(uint64_t room_bytes, Instant deadline) {
+  for (auto& [name, each] : parts_->services) CO_TRY_STATUS(co_await each->prepare_growth(room_bytes, deadline));
+  co_return Status();
 }
 
 Task<bool> Node::Parts::may_leave() {

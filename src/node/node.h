@@ -150,6 +150,8 @@ class Node {
   Neighbours& neighbours();
   /// Of the services that are on at this node.
   std::vector<ServiceRoute> service_routes();
+  /// Service::prepare_growth of each.
+  Task<Status> prepare_growth(uint64_t room_bytes, Instant deadline);
   /// By service: what its replicas hold that differs, in words.
   Task<std::vector<std::pair<std::string, std::string>>> verify_services(Instant deadline);
   Health health() const;

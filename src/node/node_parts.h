@@ -14,6 +14,7 @@
 #include "front/service/service.h"
 #include "front/shards/shard_store.h"
 #include "node/backups.h"
+#include "node/folder_size.h"
 #include "node/http_face.h"
 #include "node/metered_ports.h"
 #include "node/node.h"
@@ -80,6 +81,7 @@ struct Node::Parts {
   bool balance_cancelled = false;  // a step was, since the balancer looked
   std::string cluster_metrics;
   Instant cluster_metrics_until;
+  FolderSize data_size{ports.executor, ports.disk};
   TaskGroup tasks;
 
   Parts(NodeConfig of, NodePorts with, NodeTuning how, Log to)

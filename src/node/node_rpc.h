@@ -20,5 +20,7 @@ inline constexpr RpcMethod node_give_up_rows = 905;
 inline constexpr RpcMethod node_backup = 906;
 /// Answers the node's part of GET /history as JSON text.
 inline constexpr RpcMethod node_history = 910;
+/// Answers the node's part of GET /audit (audit_trail.h).
+inline constexpr RpcMethod node_audit = 911;
 
 }  // namespace asterism::rpc_method

@@ -13,6 +13,7 @@ void add_status(CLI::App& app, Chosen& chosen);
 void add_top(CLI::App& app, Chosen& chosen);
 void add_user(CLI::App& app, Chosen& chosen);
 void add_logs(CLI::App& app, Chosen& chosen);
+void add_audit(CLI::App& app, Chosen& chosen);
 void add_rebalance(CLI::App& app, Chosen& chosen);
 void add_settings(CLI::App& app, Chosen& chosen);
 void add_verify(CLI::App& app, Chosen& chosen);
@@ -28,6 +29,7 @@ inline void add_cluster_commands(CLI::App& app, Chosen& chosen) {
   add_top(app, chosen);
   add_user(app, chosen);
   add_logs(app, chosen);
+  add_audit(app, chosen);
   add_rebalance(app, chosen);
   add_settings(app, chosen);
   add_verify(app, chosen);

@@ -95,7 +95,7 @@ Result<NodeConfig> config_to_run(const NodeRunOptions& options) {
 struct NodeProcess {
   NodeConfig config;
   std::optional<FileLock> lock;
-  std::unique_ptr<LogSink> sink, audit_sink;
+  std::unique_ptr<LogSink> sink, audit_sink, trail_sink;
   RealCore core;
   std::unique_ptr<Disk> disk;
   std::optional<FurtherProcesses> further;  // on a first node with several cores
@@ -117,6 +117,7 @@ struct NodeProcess {
       sink = std::make_unique<DescriptorLogSink>(2);
     }
     TRY(audit_sink, FileLogSink::open(audit_path(config)));
+    TRY(trail_sink, FileLogSink::open(trail_path(config)));
     TRY_STATUS(check_deleted_data(config));
     TRY(disk, core.open_disk(config.data_folder + "/data"));
     TRY_STATUS(check_own_data(config, core.random()));
@@ -124,7 +125,7 @@ struct NodeProcess {
     for (const NodeConfig& each : further_nodes_of(config)) TRY_STATUS(await_killed(core, each));
     return {};
   }
-  Audit audit() const { return Audit(Log(*audit_sink, config.name)); }
+  Audit audit() const { return Audit(Log(*audit_sink, config.name), Log(*trail_sink, config.name)); }
   Log log() const { return Log(*sink, config.name, level_of(config.log_level)); }
 };
 

@@ -1,6 +1,9 @@
 #include "cli/cluster/serve.h"
 
+#include <deque>
+
 #include "cli/cluster/all_addresses.h"
+#include "cli/cluster/log_source.h"
 #include "cli/cluster/own_authority.h"
 #include "engine/ports/loopback.h"
 #include "engine/runtime/one_shot.h"
@@ -27,6 +30,17 @@ namespace {
 
 constexpr Duration retry_after_failure = 1s;
 
+std::vector<TrailLine> read_trail(const std::string& path, const TrailQuery& query) {
+  std::deque<TrailLine> last;
+  LogSource source("", path, true, UINT64_MAX);
+  while (std::optional<LogEntry> entry = source.next()) {
+    if (entry->at_us < query.since_us || !entry->message.contains(query.text)) continue;
+    last.push_back({.at_us = entry->at_us, .time = std::move(entry->time), .text = std::move(entry->message)});
+    if (last.size() > query.lines) last.pop_front();
+  }
+  return {last.begin(), last.end()};
+}
+
 class ProcessEnvironment final : public NodeEnvironment {
  public:
   ProcessEnvironment(RealCore& core, const NodeConfig& config, std::string socket)
@@ -49,6 +63,9 @@ class ProcessEnvironment final : public NodeEnvironment {
   }
   std::string stories() const override { return simulation::stories_as_json(); }
   bool has_story(std::string_view name) const override { return simulation::find_story(name) != nullptr; }
+  std::function<std::vector<TrailLine>()> trail_reader(TrailQuery query) const override {
+    return std::bind_front(read_trail, trail_path(config_), std::move(query));
+  }
   const std::string& folder_secret() const override { return secret_; }
   Result<std::string> authority() const override { return read_authority(config_); }
   bool can_sign() const override { return has_authority_key(config_); }

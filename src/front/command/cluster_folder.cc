@@ -445,6 +445,7 @@ Status write_pid_file(const NodeConfig& config) { return write_process_file(pid_
 void remove_pid_file(const NodeConfig& config) { (void)remove_file(pid_path(config)); }
 std::string log_path(const NodeConfig& config) { return config.data_folder + "/node.log"; }
 std::string audit_path(const NodeConfig& config) { return config.data_folder + "/audit.log"; }
+std::string trail_path(const NodeConfig& config) { return config.data_folder + "/changes.log"; }
 std::string secret_path(const NodeConfig& config) { return config.data_folder + "/node.secret"; }
 
 Result<std::string> read_secret(const NodeConfig& config) {

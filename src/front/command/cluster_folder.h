@@ -3,7 +3,8 @@
 //   node.lock  held while it runs    node.log   its log          data/   everything it stores
 //   node.pem, node.key  its certificate, where `up --tls` made one; ca.pem and ca.key of the cluster signed it
 //   node.secret  made by its process: commands that show it can read the folder
-//   audit.log  logins, and changes of schemas and users
+//   audit.log  logins, and destructive or administrative acts
+//   changes.log  those acts alone
 //   core2/, core3/, …  the folders of the machine's further nodes (front/config/further_nodes.h), without node.toml.
 //                      One that was added later has node.id
 // A node that left the cluster has node.toml.left instead of node.toml, and is not counted any more.
@@ -100,6 +101,7 @@ Status write_pid_file(const NodeConfig& config);
 void remove_pid_file(const NodeConfig& config);
 std::string log_path(const NodeConfig& config);
 std::string audit_path(const NodeConfig& config);
+std::string trail_path(const NodeConfig& config);
 std::string secret_path(const NodeConfig& config);
 /// The secret changes with each start of the node. Errors: those of read_file().
 Result<std::string> read_secret(const NodeConfig& config);

@@ -113,7 +113,11 @@ ServiceRoute JsonRouter::route(JsonRoute route, Handler handler) const {
   auto serving = [router = *this, route, handler = std::move(handler)](HttpRequest request) {
     return router.serve(route, handler, std::move(request));
   };
-  return {.method = route.method, .path = route.path, .handler = std::move(serving), .superuser = route.superuser};
+  return {.method = route.method,
+          .path = route.path,
+          .handler = std::move(serving),
+          .superuser = route.superuser,
+          .act = route.act};
 }
 
 std::optional<HttpResponse> refusal_of_post(const HttpRequest& request) {

@@ -22,6 +22,7 @@ struct JsonRoute {
   HttpMethod method = HttpMethod::post;
   bool proven = false;     // see HttpGuard::proven_sender
   bool superuser = false;  // see ServiceRoute
+  RouteAct act{};
 };
 
 /// A request that has passed the router's checks.

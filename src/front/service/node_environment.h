@@ -1,6 +1,7 @@
 // What the process around a node offers it. Absent in the simulator.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -10,6 +11,20 @@
 #include "engine/runtime/task.h"
 
 namespace asterism {
+
+/// The last lines of a node's audit trail that are not older than `since_us`, and contain `text`.
+struct TrailQuery {
+  static constexpr size_t lines_max = 1000;
+
+  size_t lines = 0;
+  int64_t since_us = 0;
+  std::string text{};
+};
+
+struct TrailLine {
+  int64_t at_us = 0;
+  std::string time, text;  // as they were written
+};
 
 /// Used by the node's core. Outlives the node.
 class NodeEnvironment {
@@ -35,6 +50,9 @@ class NodeEnvironment {
   /// Of `asterism sim --story`: one line of JSON with names and ideas, and whether one has that name.
   virtual std::string stories() const = 0;
   virtual bool has_story(std::string_view name) const = 0;
+
+  /// The function blocks, and may run on any thread. It gives the oldest line first.
+  virtual std::function<std::vector<TrailLine>()> trail_reader(TrailQuery query) const = 0;
 
   /// A secret that proves read access to the node's folder.
   virtual const std::string& folder_secret() const = 0;

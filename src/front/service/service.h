@@ -33,6 +33,7 @@ struct ServiceContext {
   const AccessState& access;
   Authenticator* logins = nullptr;  // null: no login is required
   HttpGuard& http_guard;
+  Audit audit{};  // for destructive and administrative acts, with logins or without
   /// For all its caches, buffers and requests under way. Only users' programs and one large request may exceed it.
   uint64_t memory_bytes = 0;
   LargeRequests* large_requests = nullptr;  // of the node; null in tests of one service
@@ -52,6 +53,8 @@ struct ServiceContext {
 
   /// Whether metrics may have the names of what users have created: their page needs no login.
   bool names_in_metrics() const { return logins == nullptr || member.cluster.settings().names_in_metrics; }
+  /// Whether roles need a grant for others' files and for wallets.
+  bool has_strict_access() const { return member.cluster.settings().strict_access; }
 
   // Short names for parts of the member.
   const NodeId self = member.options.self;
@@ -62,6 +65,14 @@ struct ServiceContext {
   Disk& disk = member.ports.disk;
 };
 
+/// A route's line in the audit log: the words, and the values of these members or parameters. All are literals.
+struct RouteAct {
+  std::string_view words{};  // "DELETE TOPIC"; empty: the route is not audited
+  std::vector<std::string_view> subjects{};
+  std::vector<std::string_view> results{};  // members of the answer
+  bool needs_subject = false;               // a request without any changes nothing, and gets no line
+};
+
 /// A path of the console's HTTP server.
 struct ServiceRoute {
   HttpMethod method = HttpMethod::get;
@@ -70,6 +81,7 @@ struct ServiceRoute {
   bool superuser = false;  // for superusers only, where login is required
   /// The handler adds its requests to ServiceContext::traffic. Otherwise the node does, and goes by the HTTP status.
   bool counts_itself = false;
+  RouteAct act{};
 };
 
 /// What a service holds in the whole cluster.
@@ -110,6 +122,8 @@ class Service {
   virtual std::map<std::string, std::string> scope_names() const { return {}; }
   /// What an operator does to give its data more replicas, as an imperative. Empty where the service decides that.
   virtual std::string_view advice_for_more_replicas() const { return {}; }
+  /// A machine is about to join, and can take so many bytes of replicas that the cluster has not had before.
+  virtual Task<Status> prepare_growth(uint64_t /*room_bytes*/, Instant /*deadline*/) { co_return Status(); }
   /// Whether the cluster lacks nothing when this node leaves it, groups aside: they move by themselves.
   virtual Task<bool> may_leave() { co_return true; }
 };

@@ -47,8 +47,10 @@ FileUser FileUser::named(std::string name) {
 
 FileUser FileUser::of(const Principal& login) {
   const Rights& rights = login.rights();
-  return {
-      .name = login.role(), .groups = {rights.roles.begin(), rights.roles.end()}, .administrator = rights.superuser};
+  return {.name = login.role(),
+          .groups = {rights.roles.begin(), rights.roles.end()},
+          .administrator = rights.superuser,
+          .login = login};
 }
 
 ClusterFiles::ClusterFiles(ServiceContext& context)
@@ -112,6 +114,12 @@ Task<Result<ClusterFiles::Answer>> ClusterFiles::ask_in_home(FileUser user, Ques
   if (!answer && may_lack_home(answer.error()) && co_await make_home(user))
     answer = co_await names_.ask(user, std::move(question));
   co_return answer;
+}
+
+Task<Status> ClusterFiles::change_audited(std::string what, FileUser user, Step step) {
+  if (user.from.host.empty()) co_return co_await change(std::move(user), std::move(step));
+  AuditedAct act(context_.audit, role_name(user.login), user.from, std::move(what));
+  co_return act.end(co_await change(std::move(user), std::move(step)));
 }
 
 Task<Status> ClusterFiles::change(FileUser user, Step step) {
@@ -234,7 +242,9 @@ Task<Status> ClusterFiles::remove(FileUser user, std::string path, bool recursiv
   step.set_path(std::move(path));
   step.mutable_remove()->set_recursive(recursive);
   step.mutable_remove()->set_keep(keep);
-  return change(std::move(user), std::move(step));
+  if (!recursive) return change(std::move(user), std::move(step));
+  std::string what = "REMOVE RECURSIVELY " + step.path();
+  return change_audited(std::move(what), std::move(user), std::move(step));
 }
 
 Task<Status> ClusterFiles::rename(FileUser user, std::string from, std::string to, bool replace, bool keep) {
@@ -247,8 +257,11 @@ Task<Status> ClusterFiles::rename(FileUser user, std::string from, std::string t
     CO_TRY_STATUS(co_await change(user, step));
     step.set_path(to + "~");
   }
+  const bool is_trashed = to.contains("/.Trash/") && !step.path().contains("/.Trash/");
   step.mutable_rename()->set_to(std::move(to));
-  co_return co_await change(std::move(user), std::move(step));
+  if (!is_trashed) co_return co_await change(std::move(user), std::move(step));
+  std::string what = "MOVE TO TRASH " + step.path();
+  co_return co_await change_audited(std::move(what), std::move(user), std::move(step));
 }
 
 Task<Status> ClusterFiles::set_mode(FileUser user, std::string path, uint16_t mode) {
@@ -259,11 +272,12 @@ Task<Status> ClusterFiles::set_mode(FileUser user, std::string path, uint16_t mo
 }
 
 Task<Status> ClusterFiles::set_owner(FileUser user, std::string path, std::string owner, std::string group) {
+  std::string what = fmt::format("CHANGE OWNER OF {} TO {}:{}", path, owner, group);
   Step step;
   step.set_path(std::move(path));
   step.mutable_set_owner()->set_owner(std::move(owner));
   step.mutable_set_owner()->set_group(std::move(group));
-  return change(std::move(user), std::move(step));
+  return change_audited(std::move(what), std::move(user), std::move(step));
 }
 
 Task<Status> ClusterFiles::set_times(FileUser user, std::string path, std::optional<WallTime> modified,
@@ -290,7 +304,8 @@ Task<Status> ClusterFiles::set_quota(FileUser user, std::string path, std::optio
   auto& quota = *step.mutable_set_quota();
   if (names_max) quota.set_names_max(*names_max);
   if (bytes_max) quota.set_bytes_max(*bytes_max);
-  return change(std::move(user), std::move(step));
+  std::string what = "SET QUOTA OF " + step.path();
+  return change_audited(std::move(what), std::move(user), std::move(step));
 }
 
 Task<Status> ClusterFiles::set_attribute(FileUser user, std::string path, std::string name,

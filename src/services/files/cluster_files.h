@@ -90,6 +90,7 @@ class ClusterFiles final : public Files {
   Task<Result<Answer>> take_in_home(FileUser user, Step step);
   Task<Result<Answer>> ask_in_home(FileUser user, Question question);
   Task<Status> change(FileUser user, Step step);
+  Task<Status> change_audited(std::string what, FileUser user, Step step);
   Task<Result<std::shared_ptr<FileWriter>>> create_writer(FileUser user, std::string path, Creation creation);
   /// `opened` may be the answer to an earlier attempt of the user's request. That one's lease then passes to `writer`.
   Task<Result<std::shared_ptr<FileWriter>>> open_writer(FileUser user, std::string path, uint64_t writer,

@@ -2,6 +2,7 @@
 
 #include "front/access/all_chain_users.h"
 #include "front/access/over_limit.h"
+#include "front/access/resource_pattern.h"
 #include "front/service/service.h"
 
 namespace asterism::ledgers {
@@ -36,24 +37,26 @@ void CountedCall::end(bool failed) const {
   context_->executor.meter().note_request("JSON-RPC call", took);
 }
 
-AuditedRewrite::~AuditedRewrite() {
-  if (caller_.context == nullptr || caller_.context->logins == nullptr) return;
-  const std::string user = caller_.user ? caller_.user->role() : "";
-  // Without the parameters: the URL of a fork often holds a key.
-  const std::string what = fmt::format("CALL {} ON CHAIN {}", method_, caller_.chain);
-  caller_.context->logins->audit().change(user, caller_.from, what, outcome_);
+AuditedAct Caller::audit(std::string_view method, std::optional<std::string_view> wallet) const {
+  std::string what = fmt::format("CALL {} ON {} {}", method, wallet ? "WALLET" : "CHAIN", wallet.value_or(chain));
+  return {context != nullptr ? context->audit : Audit(), role_name(user), from, std::move(what)};
 }
 
-Status AuditedRewrite::authorize() {
-  const std::optional<Principal>& user = caller_.user;
+Status Caller::check_rewrite(std::string_view method) const {
   if (!user) return {};
-  const std::string resource = fmt::format("{}{}{}", chain_resources, resource_separator, caller_.chain);
+  const std::string resource = fmt::format("{}{}{}", chain_resources, resource_separator, chain);
   if (user->may(Permission::alter, resource)) return {};
-  const RightsPtr of_all_users = caller_.context->access.rights(all_chain_users);
+  const RightsPtr of_all_users = context->access.rights(all_chain_users);
   if (user->rights().login && of_all_users->allow(Permission::alter, resource)) return {};
-  outcome_ = fail(ErrorCode::unauthorized, "{} needs the permission ALTER ON CHAIN {}, which {} does not have", method_,
-                  caller_.chain, user->role());
-  return outcome_;
+  return fail(ErrorCode::unauthorized, "{} needs the permission ALTER ON CHAIN {}, which {} does not have", method,
+              chain, user->role());
+}
+
+Status Caller::check_wallet(Permission permission, std::string_view wallet) const {
+  if (!user || !context->has_strict_access() || user->may(permission, named_resource(wallet_resources, wallet)))
+    return {};
+  return fail(ErrorCode::unauthorized, "this needs the permission {} ON WALLET '{}', which {} does not have",
+              permission == Permission::read ? "SELECT" : "MODIFY", wallet, user->role());
 }
 
 }  // namespace asterism::ledgers

@@ -1,4 +1,4 @@
-// Who calls a chain's JSON-RPC, and whether that user may rewrite the chain.
+// Who calls a chain's JSON-RPC, and what that user may do.
 #pragma once
 
 #include <expected>
@@ -6,6 +6,7 @@
 
 #include "engine/runtime/task.h"
 #include "front/access/access.h"
+#include "front/access/audit.h"
 #include "front/http/http_message.h"
 
 namespace asterism {
@@ -14,6 +15,8 @@ struct ServiceContext;
 }  // namespace asterism
 
 namespace asterism::ledgers {
+
+inline constexpr std::string_view wallet_resources = "wallets";
 
 struct Caller {
   /// Null: nothing is checked or audited.
@@ -28,6 +31,12 @@ struct Caller {
   Status check_login() const;
   /// Counts one request against the role's requests_per_second. Errors: overloaded.
   Status count_request() const;
+  /// For a method that rewrites the chain. Errors: unauthorized.
+  Status check_rewrite(std::string_view method) const;
+  /// With `strict_access` a role needs the permission on the wallet. Errors: unauthorized.
+  Status check_wallet(Permission permission, std::string_view wallet) const;
+  /// Records a call in the audit log. Its parameters are left out: the URL of a fork often holds a key.
+  AuditedAct audit(std::string_view method, std::optional<std::string_view> wallet = {}) const;
 };
 
 /// The sender of a request, or the response that refuses it. With `limits`, which must outlive the caller, the request
@@ -44,25 +53,6 @@ class CountedCall {
  private:
   const ServiceContext* context_;
   Instant begun_;
-};
-
-/// One call of a method that rewrites a chain. With logins, its destructor writes a line to the audit log, so that a
-/// call whose coroutine is destroyed is recorded too.
-class AuditedRewrite {
- public:
-  /// The caller must outlive it.
-  AuditedRewrite(const Caller& caller, std::string_view method) : caller_(caller), method_(method) {}
-  AuditedRewrite(const AuditedRewrite&) = delete;
-  ~AuditedRewrite();
-
-  /// Errors: unauthorized, which is then the call's outcome.
-  Status authorize();
-  void set_outcome(Status outcome) { outcome_ = std::move(outcome); }
-
- private:
-  const Caller& caller_;
-  const std::string method_;
-  Status outcome_ = fail(ErrorCode::timeout, "the call was interrupted, and may have taken effect");
 };
 
 }  // namespace asterism::ledgers

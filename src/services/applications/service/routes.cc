@@ -90,6 +90,9 @@ std::vector<ServiceRoute> Routes::all() {
        {{"function"}, {"arguments"}},
        [this](Asked asked) { return call(std::move(asked)); }},
   };
+  const std::map<std::string_view, std::string_view> audited_actions{
+      {"deploy", "DEPLOY APPLICATION"}, {"rollback", "ROLL BACK APPLICATION"}, {"start", "START APPLICATION"},
+      {"stop", "STOP APPLICATION"},     {"move", "MOVE APPLICATION"},          {"remove", "REMOVE APPLICATION"}};
   const JsonRouter router(context_.http_guard, application_dialect());
   std::vector<ServiceRoute> routes{
       router.route({.path = "/applications", .method = HttpMethod::get}, std::bind_front(&Routes::list, this))};
@@ -97,6 +100,8 @@ std::vector<ServiceRoute> Routes::all() {
     JsonRoute route{
         .path = fmt::format("/applications/{}", action.path), .members = action.members, .proven = action.runs_code};
     route.members.push_back({"name"});
+    if (const auto act = audited_actions.find(action.path); act != audited_actions.end())
+      route.act = {act->second, {"name", "node"}};
     routes.push_back(router.route(std::move(route), std::bind_front(&Routes::serve, this, action)));
   }
   return routes;

@@ -79,6 +79,15 @@ Task<Status> run_in_time(const Command& command, Call& call) {
   co_return outcome;
 }
 
+Task<Status> run_audited(const Command& command, Call& call, Address from) {
+  constexpr std::string_view audited[] = {"block/rm", "key/gen",    "key/rename", "key/rm",     "name/publish",
+                                          "pin/rm",   "pin/update", "repo/gc",    "routing/put"};
+  if (std::ranges::count(audited, command.name) == 0) co_return co_await run_in_time(command, call);
+  AuditedAct act(call.repository.context.audit, role_name(call.caller.role), std::move(from),
+                 fmt::format("IPFS {} {}", command.name, fmt::join(call.arguments, " ")));
+  co_return act.end(co_await run_in_time(command, call));
+}
+
 }  // namespace
 }  // namespace rpc
 
@@ -160,7 +169,7 @@ class RpcServer::Dispatcher {
     if (const Status complete = co_await rpc::collect_arguments(*command, request, call); !complete)
       co_return co_await exchange.respond(rpc::error_response(400, complete.error().message));
     ++counts_[command->name].calls;
-    const Status outcome = co_await rpc::run_in_time(*command, call);
+    const Status outcome = co_await rpc::run_audited(*command, call, request.from);
     counts_[command->name].errors += !outcome;
     const bool fails_late = !outcome && exchange.status() != 0;
     CO_TRY_STATUS(co_await reply.finish(outcome));

@@ -120,8 +120,9 @@ Task<Result<json::object>> connect_route(Repository& repository, Caller caller, 
 std::vector<ServiceRoute> content_routes(Repository& repository, const uint16_t& gateway_port) {
   const JsonRouter router(repository.context.http_guard);
   using Handler = std::function<Task<Result<json::object>>(Repository&, Caller, const JsonCall&)>;
-  const auto route = [&](const char* name, const std::vector<std::string_view>& texts, Handler handler) {
-    JsonRoute where{.path = std::string("/content/") + name};
+  const auto route = [&](const char* name, const std::vector<std::string_view>& texts, Handler handler,
+                         RouteAct act = {}) {
+    JsonRoute where{.path = std::string("/content/") + name, .act = std::move(act)};
     for (const std::string_view text : texts) where.members.push_back({text, JsonMember::Type::text});
     return router.route(
         std::move(where), [&repository, handler = std::move(handler)](JsonCall& call) -> Task<Result<json::object>> {
@@ -142,7 +143,8 @@ std::vector<ServiceRoute> content_routes(Repository& repository, const uint16_t&
               return pin_route(of, caller, call.text("cid"), call.text("name"));
             }),
       route("unpin", {"cid"},
-            [](auto& of, Caller caller, auto& call) { return pin_route(of, caller, call.text("cid"), std::nullopt); }),
+            [](auto& of, Caller caller, auto& call) { return pin_route(of, caller, call.text("cid"), std::nullopt); },
+            {"IPFS pin/rm", {"cid"}}),
       route("connect", {"address"},
             [](auto& of, Caller caller, auto& call) { return connect_route(of, caller, call.text("address")); })};
 }

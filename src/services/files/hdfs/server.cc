@@ -115,6 +115,7 @@ class Server::CallConnection {
                 {std::string(java::access_control), call.user + " may not log in any more"});
       co_return Answered::with_error;
     }
+    user->from = pipeline_.stream().remote_address();
     name_request(call, *user);
     const Caller caller{*user, here_, server_.context_.clock.wall_now(), call.is_from_hadoop()};
     if (decoded && call.is_from_hadoop()) std::visit([](auto& known) { show_colons_in(known.request); }, **decoded);

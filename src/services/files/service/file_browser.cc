@@ -30,10 +30,12 @@ json::object to_json(std::string_view name, const Names::Entry& entry) {
 
 /// The login itself was checked before the request came here.
 FileUser FileBrowser::user_of(const HttpRequest& request) const {
-  if (context_.logins == nullptr) return FileUser::named("console");
   const auto login = credentials_of(request);
-  if (!login) return FileUser::named("root");  // the caller knows the folder's secret
-  return FileUser::of(Principal(context_.access, login->name));
+  FileUser user = context_.logins == nullptr ? FileUser::named("console")
+                  : login                    ? FileUser::of(Principal(context_.access, login->name))
+                                             : FileUser::named("root");  // the caller knows the folder's secret
+  user.from = request.from;
+  return user;
 }
 
 FileBrowser::Order FileBrowser::read_order(const JsonCall& call) const {

@@ -110,6 +110,7 @@ Task<Status> Server::serve(HttpExchange& exchange) {
     co_return co_await exchange.respond(
         {.status = 204, .headers = {{"Allow", "GET, HEAD, PUT, POST, DELETE, OPTIONS"}}, .body = {}});
   if (auto refused = co_await identify(request, call)) co_return co_await exchange.respond(std::move(*refused));
+  call.user.from = request.from;
   const bool reads = call.method == HttpMethod::get || call.method == HttpMethod::head;
   if (const Status known = call.check_names(); !known) co_return co_await respond(exchange, fail(known.error()));
   const auto has_bytes = call.flag("data", false), only_told = call.flag("noredirect", false);

@@ -54,16 +54,25 @@ std::vector<ServiceRoute> JobRoutes::routes() {
     });
   };
   const JsonMember id{"id"}, request{"request"}, user{"user"}, arguments{"arguments"}, files{"files"}, steps{"steps"};
-  return {route({.path = "/jobs/run", .members = {request, user, arguments, files}, .proven = true}, &JobRoutes::run),
-          route({.path = "/jobs/retry", .members = {request, id}, .proven = true}, &JobRoutes::retry),
+  return {route({.path = "/jobs/run",
+                 .members = {request, user, arguments, files},
+                 .proven = true,
+                 .act = {"RUN JOB", {}, {"id"}}},
+                &JobRoutes::run),
+          route({.path = "/jobs/retry", .members = {request, id}, .proven = true, .act = {"RETRY JOB", {"id"}}},
+                &JobRoutes::retry),
           route({.path = "/jobs/sample", .members = {request, user, arguments}, .proven = true}, &JobRoutes::sample),
-          route({.path = "/jobs/schedule", .members = {request, user, steps}, .proven = true}, &JobRoutes::schedule),
+          route({.path = "/jobs/schedule",
+                 .members = {request, user, steps},
+                 .proven = true,
+                 .act = {"SET SCHEDULE", {}, {"id"}}},
+                &JobRoutes::schedule),
           route({.path = "/jobs/schedules"}, &JobRoutes::schedules),
-          route({.path = "/jobs/stop", .members = {id}}, &JobRoutes::stop),
+          route({.path = "/jobs/stop", .members = {id}, .act = {"STOP SCHEDULE", {"id"}}}, &JobRoutes::stop),
           route({.path = "/jobs/list"}, &JobRoutes::list),
           route({.path = "/jobs/status", .members = {id}}, &JobRoutes::status),
           route({.path = "/jobs/logs", .members = {id}}, &JobRoutes::logs),
-          route({.path = "/jobs/kill", .members = {id}}, &JobRoutes::kill),
+          route({.path = "/jobs/kill", .members = {id}, .act = {"KILL JOB", {"id"}}}, &JobRoutes::kill),
           route({.path = "/jobs/output", .members = {id}}, &JobRoutes::output)};
 }
 

@@ -39,6 +39,8 @@ struct Caller {
   /// Packed commands for the group that has the channels.
   std::vector<Bytes> forwards{};
   size_t forwarded_bytes = 0;
+  /// For the audit log of the client's node: act_of() an audited command, and behind a line feed its error, if any.
+  std::vector<Bytes> acts{};
 
   bool is_sharded() const { return end_slot != 0; }
 };

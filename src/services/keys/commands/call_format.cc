@@ -68,6 +68,7 @@ Bytes Outcome::encode() const {
     for (const proto::Watched& key : watched) out.generated(Proto::kWatchedFieldNumber, key);
     out.varint(Proto::kNeedsLogFieldNumber, needs_log);
     for (const Bytes& subject : subjects) out.item(Proto::kSubjectsFieldNumber, subject);
+    for (const Bytes& act : acts) out.item(Proto::kActsFieldNumber, act);
   });
 }
 
@@ -89,6 +90,7 @@ Status Outcome::decode(BytesView bytes) {
       case Proto::kWatchedFieldNumber: is_whole &= parse_inner(field, watched.emplace_back()); break;
       case Proto::kNeedsLogFieldNumber: needs_log = field.value() != 0; break;
       case Proto::kSubjectsFieldNumber: subjects.emplace_back(field.bytes()); break;
+      case Proto::kActsFieldNumber: acts.emplace_back(field.bytes()); break;
       default: break;
     }
     // clang-format on

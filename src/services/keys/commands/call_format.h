@@ -33,7 +33,7 @@ struct Outcome {
   uint32_t answered = 0, failed = 0, database = 0;
   uint64_t version = 0;
   std::unique_ptr<proto::Block> block{};
-  std::vector<Bytes> forwards{}, subjects{};
+  std::vector<Bytes> forwards{}, subjects{}, acts{};
   std::vector<proto::Watched> watched{};
   bool needs_log = false;
 

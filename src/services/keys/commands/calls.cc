@@ -44,13 +44,14 @@ class CallsRun {
     outcome_.database = caller_.database;
     outcome_.version = stage_.head.version;
     outcome_.forwards = std::move(caller_.forwards);
+    outcome_.acts = std::move(caller_.acts);
   }
 
  private:
   /// Runs what takes effect together and has one reply. Says whether more may follow.
   bool step(const auto& run) {
     Bytes& replies = reply_.buffer();
-    const size_t start = replies.size(), forwards = caller_.forwards.size();
+    const size_t start = replies.size(), forwards = caller_.forwards.size(), acts = caller_.acts.size();
     const uint32_t database = caller_.database;
     Keyspace keys(stage_.map, stage_.head, stage_.now_ms, {~calls_.unreadable, ~calls_.unwritable});
     Status done = run(keys);
@@ -70,6 +71,7 @@ class CallsRun {
       reply_.error((done.error().code == ErrorCode::no_space ? "OOM " : "ERR ") + done.error().message);
       caller_.database = database;
       caller_.forwards.resize(forwards);
+      caller_.acts.resize(acts);
       caller_.block.reset();
     }
     if (caller_.block) {

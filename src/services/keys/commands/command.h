@@ -21,6 +21,8 @@ inline constexpr uint32_t grows = 4;
 inline constexpr uint32_t blocks = 8, no_script = 16;
 /// It changes channels or scripts, so it goes through the log although it is no write.
 inline constexpr uint32_t logged = 32;
+/// It is recorded in the audit log: see Caller::acts.
+inline constexpr uint32_t audited = 64;
 inline constexpr uint32_t adds = writes | grows;
 }  // namespace flag
 

@@ -141,9 +141,9 @@ constexpr Command table[] = {
     {"keys", 2, flag::reads, no_key, list_keys},
     {"scan", -2, flag::reads, no_key, scan},
     {"randomkey", 1, flag::reads, no_key, randomkey},
-    {"flushdb", -1, flag::writes, no_key, flush<false>},
-    {"flushall", -1, flag::writes, no_key, flush<true>},
-    {"swapdb", 3, flag::writes, no_key, swapdb},
+    {"flushdb", -1, flag::writes | flag::audited, no_key, flush<false>},
+    {"flushall", -1, flag::writes | flag::audited, no_key, flush<true>},
+    {"swapdb", 3, flag::writes | flag::audited, no_key, swapdb},
     {"cluster", -2, flag::reads | flag::no_script, no_key, cluster},
 };
 

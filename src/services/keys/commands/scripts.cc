@@ -116,7 +116,7 @@ constexpr Command table[] = {
     {"evalsha", -3, writing, {.counted_at = 2}, evalsha},
     {"eval_ro", -3, reading, {.counted_at = 2}, eval},
     {"evalsha_ro", -3, reading, {.counted_at = 2}, evalsha},
-    {"script", -2, flag::logged | flag::no_script, no_key, manage},
+    {"script", -2, flag::logged | flag::no_script | flag::audited, no_key, manage},
 };
 
 }  // namespace asterism::keys::scripts

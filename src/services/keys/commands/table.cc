@@ -47,6 +47,25 @@ const Command* find_command(BytesView name) {
   return by_name.find(name);
 }
 
+std::string act_of(const Command& command, Arguments arguments, uint32_t database) {
+  const auto number = [&](size_t place) {
+    return place < arguments.size() ? to_integer(arguments[place]).value_or(-1) : -1;
+  };
+  if (command.name == "script") return arguments.size() > 1 && is_word(arguments[1], "flush") ? "SCRIPT FLUSH" : "";
+  if (command.name == "swapdb") return fmt::format("SWAPDB {} {}", number(1), number(2));
+  return command.name == "flushdb" ? fmt::format("FLUSHDB {}", database) : "FLUSHALL";
+}
+
+static void note_act(const Command& command, Arguments arguments, const Status& done, Caller& caller) {
+  constexpr size_t acts_max = 64;
+  Bytes act = act_of(command, arguments, caller.database);
+  // Replicas store outcomes, and those of earlier releases would store other bytes.
+  if (act.empty() || caller.acts.size() == acts_max || caller.level < long_commands_feature_level) return;
+  if (caller.is_sharded()) act += fmt::format(" IN SLOTS {}-{}", caller.first_slot, caller.end_slot - 1);
+  if (!done) act += '\n' + done.error().message;
+  if (std::ranges::count(caller.acts, act) == 0) caller.acts.push_back(std::move(act));
+}
+
 Status execute(const Command& command, Arguments arguments, Caller& caller, Keyspace& keys, resp::Reply& reply) {
   Budget& budget = keys.draft.budget;
   const Bytes* const outer_reply = budget.watch_reply(&reply.buffer());
@@ -54,6 +73,7 @@ Status execute(const Command& command, Arguments arguments, Caller& caller, Keys
   Call call(command, arguments, caller, keys, reply);
   Status done = admit(command, arguments, caller, keys);
   if (done) done = command.run(call);
+  if (command.has(flag::audited)) note_act(command, arguments, done, caller);
   if (!done && done.error().code == ErrorCode::invalid_argument) {
     reply.buffer().resize(reply_start);
     reply.error(done.error().message);

@@ -32,5 +32,7 @@ const Command* find_command(BytesView name);
 /// Checks arity, permission and slots, runs the command, and writes its reply, which may be an error reply. Errors,
 /// after which the caller drops the keyspace's changes: too_large, corrupt, io.
 Status execute(const Command& command, Arguments arguments, Caller& caller, Keyspace& keys, resp::Reply& reply);
+/// For a command with flag::audited: "FLUSHDB 3". Empty for a subcommand that is not audited.
+std::string act_of(const Command& command, Arguments arguments, uint32_t database);
 
 }  // namespace asterism::keys

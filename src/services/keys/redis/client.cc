@@ -94,6 +94,7 @@ Task<Result<OutcomePtr>> Client::run(uint32_t group, const Calls& calls, bool wr
     outcome = co_await server.groups.read_replica(group, calls);
   if (outcome == nullptr) {
     Result<OutcomePtr> ran = co_await server.run(group, calls, writes);
+    if (Server::may_have_acts(ran)) server.audit(user, link.stream().remote_address(), calls, ran);
     if (!ran) co_return refusal_of(ran.error(), writes);
     outcome = std::move(*ran);
   }
@@ -105,6 +106,11 @@ Task<Result<OutcomePtr>> Client::run(uint32_t group, const Calls& calls, bool wr
     for (const Bytes& subject : outcome->subjects) server.lines.give(group, subject, precedence);
   }
   co_return outcome;
+}
+
+Status Client::audit(std::string_view what, Status outcome) const {
+  server.context.audit.change(role_name(user), link.stream().remote_address(), what, outcome);
+  return outcome;
 }
 
 Task<Result<Bytes>> Client::run_one(uint32_t group, Arguments request, bool writes) {

@@ -35,6 +35,8 @@ class Client final : public Subscriber {
   Calls begin_calls() const;
   /// Remembers the database and the version of the outcome. An error has the text of an error reply.
   Task<Result<OutcomePtr>> run(uint32_t group, const Calls& calls, bool writes);
+  /// Records a command that no group runs in the audit log, and passes its outcome on.
+  Status audit(std::string_view what, Status outcome) const;
   /// One request with its own reply.
   Task<Result<Bytes>> run_one(uint32_t group, Arguments request, bool writes);
   /// On the cluster's port. Errors: invalid_argument (MOVED).

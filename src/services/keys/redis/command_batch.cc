@@ -27,9 +27,11 @@ Result<resp::Value> take_whole_value(BytesView& replies) {
 
 }  // namespace
 
-CommandBatch::CommandBatch(Server& server, std::optional<Principal> user, uint32_t database, bool is_cluster)
+CommandBatch::CommandBatch(Server& server, std::optional<Principal> user, Address from, uint32_t database,
+                           bool is_cluster)
     : server_(server),
       user_(std::move(user)),
+      from_(std::move(from)),
       database_(database),
       is_cluster_(is_cluster),
       deadline_(server.context.executor.now() + time_limit) {}
@@ -106,6 +108,7 @@ Task<Result<size_t>> CommandBatch::run_some(uint32_t group, std::span<const Queu
   for (const Queued& each : queued) calls.requests.push_back(each.request);
   const bool writes = std::ranges::any_of(queued, &Queued::writes);
   const Result<OutcomePtr> ran = co_await server_.run(group, calls, writes);
+  server_.audit(user_, from_, calls, ran);
   if (!ran) co_return refusal_of(ran.error(), writes);
   const OutcomePtr& outcome = *ran;
   if (!is_cluster_) database_ = outcome->database;

@@ -21,7 +21,7 @@ class CommandBatch {
   static constexpr size_t reply_lines_max = 400'000;
 
   /// The server must outlive it. Without a user it has all rights.
-  CommandBatch(Server& server, std::optional<Principal> user, uint32_t database, bool is_cluster);
+  CommandBatch(Server& server, std::optional<Principal> user, Address from, uint32_t database, bool is_cluster);
 
   /// Once. Gives one reply for each command; every failure is an error reply.
   Task<std::vector<resp::Value>> run(const std::vector<Words>& commands);
@@ -46,6 +46,7 @@ class CommandBatch {
 
   Server& server_;
   const std::optional<Principal> user_;
+  const Address from_;
   uint32_t database_;
   const bool is_cluster_;
   const Instant deadline_;

@@ -224,7 +224,9 @@ Status manage(Request& request) {
     return request.left() == 1 + arguments && request.option(word);
   };
   if (request.option("list")) return list(request);
-  if (request.left() > 1 && request.option("kill")) return kill(request);
+  if (request.left() > 1 && request.option("kill"))
+    return request.client.audit(fmt::format("CLIENT KILL {}", fmt::join(request.arguments.subspan(2), " ")),
+                                kill(request));
   if (request.left() > 1 && request.option("unblock")) return unblock(request);
   if (is("id", 0)) {
     request.reply.count(client.id);

@@ -36,8 +36,9 @@ Task<Result<KeyAccess::Reply>> NeighbourKeys::call(std::string user, uint32_t da
   calls.database = database;
   const Bytes request = resp::pack(arguments);
   calls.requests.push_back(request);
-  CO_TRY(const OutcomePtr outcome,
-         co_await server_.run(standalone_group, calls, command->has(flag::writes | flag::logged)));
+  Result<OutcomePtr> ran = co_await server_.run(standalone_group, calls, command->has(flag::writes | flag::logged));
+  server_.audit(role, {}, calls, ran);
+  CO_TRY(const OutcomePtr outcome, std::move(ran));
   BytesView bytes = outcome->block != nullptr ? outcome->block->timeout_reply() : outcome->replies;
   if (bytes.size() > neighbour_reply_bytes_max)
     co_return fail(ErrorCode::too_large, "the command has run, but its reply has more than {} bytes",

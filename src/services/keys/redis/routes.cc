@@ -54,7 +54,7 @@ Task<Result<json::object>> run_route(Server& server, JsonCall& call) {
   if (call.flag("cluster") && database != 0)
     co_return fail(ErrorCode::invalid_argument, "the cluster's keyspace has only database 0");
   CO_TRY(const std::vector<CommandBatch::Words> commands, commands_in(call));
-  CommandBatch batch(server, call.sender, static_cast<uint32_t>(database), call.flag("cluster"));
+  CommandBatch batch(server, call.sender, call.request.from, static_cast<uint32_t>(database), call.flag("cluster"));
   json::array replies;
   for (const resp::Value& reply : co_await batch.run(commands)) replies.push_back(reply_json(reply));
   json::object answer{{"database", batch.database()}};

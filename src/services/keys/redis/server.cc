@@ -1,7 +1,9 @@
 #include "services/keys/redis/server.h"
 
 #include "front/access/resource_pattern.h"
+#include "services/keys/commands/table.h"
 #include "services/keys/defects.h"
+#include "services/keys/resp/request.h"
 
 namespace asterism::keys {
 
@@ -43,6 +45,27 @@ Task<Result<OutcomePtr>> Server::run(uint32_t group, const Calls& calls, bool wr
     (void)co_await groups.propose(standalone_group, published);
   }
   co_return outcome;
+}
+
+void Server::audit(const std::optional<Principal>& user, const Address& from, const Calls& calls,
+                   const Result<OutcomePtr>& ran) const {
+  if (ran) {
+    for (const BytesView act : (*ran)->acts) {
+      const size_t end = act.find('\n');
+      const Status outcome = end == BytesView::npos ? Status() : refuse("{}", act.substr(end + 1));
+      context.audit.change(role_name(user), from, act.substr(0, end), outcome);
+    }
+    return;
+  }
+  std::vector<BytesView> arguments;
+  std::set<std::string> acts;
+  for (const BytesView request : calls.requests) {
+    resp::unpack(request, arguments);
+    const Command* command = arguments.empty() ? nullptr : find_command(arguments[0]);
+    if (command != nullptr && command->has(flag::audited)) acts.insert(act_of(*command, arguments, calls.database));
+  }
+  for (const std::string& act : acts)
+    if (!act.empty()) context.audit.change(role_name(user), from, act, fail(ran.error()));
 }
 
 NodeId Server::serving_node(uint32_t group) const {

@@ -27,6 +27,11 @@ struct Server {
   Calls begin_calls(const std::optional<Principal>& user) const;
   /// Reads or writes as the requests demand. Errors: those of KeyGroups.
   Task<Result<OutcomePtr>> run(uint32_t group, const Calls& calls, bool writes);
+  /// Whether audit() may have something to record.
+  static bool may_have_acts(const Result<OutcomePtr>& ran) { return !ran || !(*ran)->acts.empty(); }
+  /// Records the audited commands among the calls, with what run() has returned for them.
+  void audit(const std::optional<Principal>& user, const Address& from, const Calls& calls,
+             const Result<OutcomePtr>& ran) const;
   /// Where clients of the cluster's port are sent for a group: its primary, or another node while that is down.
   NodeId serving_node(uint32_t group) const;
   void stop();

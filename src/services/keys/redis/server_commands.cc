@@ -178,7 +178,8 @@ Status set_settings(Request& request) {
 
 Status config(Request& request) {
   if (request.left() >= 2 && request.option("get")) return get_settings(request);
-  if (request.left() >= 3 && request.left() % 2 == 1 && request.option("set")) return set_settings(request);
+  if (request.left() >= 3 && request.left() % 2 == 1 && request.option("set"))
+    return request.client.audit(fmt::format("CONFIG SET {:.100}", request.arguments[2]), set_settings(request));
   if (request.left() != 1 || !request.option("resetstat")) return unknown_subcommand(request.arguments);
   request.server.commands = 0;
   return request.ok();

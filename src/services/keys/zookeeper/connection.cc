@@ -213,10 +213,18 @@ class Connection final : Rounds::Client {
       if (code == Code::connection_loss) co_return connection_ends("an earlier write was lost");
       // After a reconnect, a client asks for the events behind the last zxid that it was told.
       if (has_session || !awaits_events) zxid_ = std::max(zxid_, outcome.zxid());
+      if (arrived_.front().request.op == Op::set_acl) audit_acl(arrived_.front().request.path, code);
       reply(code, outcome.body());
       if (ends_connection(code)) break;
     }
     co_return has_session ? Status() : connection_ends("the session has ended or moved");
+  }
+
+  void audit_acl(BytesView path, Code code) const {
+    const Status outcome = code == Code::ok
+                               ? Status()
+                               : fail(ErrorCode::invalid_argument, "ZooKeeper's error {}", std::to_underlying(code));
+    server_.context.audit.change(role_name(login_.role()), from_, fmt::format("SET ACL OF ZNODE {}", path), outcome);
   }
 
   /// Renews the session, and has the leader answer one at least of the first `count` requests.

@@ -92,11 +92,11 @@ Task<Bytes> ServedChain::call_as(const Caller& caller, std::string method, json:
   if (const Status logged_in = caller.check_login(); !logged_in)
     co_return encode_error({.code = RpcError::refused, .message = logged_in.error().message});
   if (!rewrites_chain(method, parameters)) co_return co_await call(std::move(method), std::move(parameters));
-  AuditedRewrite rewrite(caller, method);
-  if (const Status allowed = rewrite.authorize(); !allowed)
-    co_return encode_error({.code = RpcError::refused, .message = allowed.error().message});
+  AuditedAct act = caller.audit(method);
+  if (const Status allowed = caller.check_rewrite(method); !allowed)
+    co_return encode_error({.code = RpcError::refused, .message = act.end(allowed).error().message});
   Bytes members = co_await call(std::move(method), std::move(parameters));
-  rewrite.set_outcome(status_of_response(members));
+  (void)act.end(status_of_response(members));
   co_return members;
 }
 

@@ -38,7 +38,7 @@ Task<Status> AccessChanges::propose(std::string what, Bytes proposed) {
 }
 
 void AccessChanges::record(std::string_view what, const Status& outcome) const {
-  if (client_.principal) context_.logins->audit().change(client_.principal->role(), client_.address, what, outcome);
+  context_.audit.change(role_name(client_.principal), client_.address, what, outcome);
 }
 
 }  // namespace asterism::kafka

@@ -1,5 +1,6 @@
 #include "services/log/kafka/broker.h"
 
+#include "services/log/kafka/audited_requests.h"
 #include "services/log/kafka/messages/api.h"
 #include "services/log/partitions/partitioned_log.h"
 
@@ -115,7 +116,11 @@ Task<Result<Buffers>> Broker::answer(Client& client, const RequestHeader& header
   Result<Request> request;
   co_await decode_into(request, client, body, header.api_version);
   if (!request) co_return fail(std::move(request.error()));
+  constexpr bool is_audited = !audited_act(Request::api).empty();
+  std::optional<AuditedRequest> audited;
+  if constexpr (is_audited) audited.emplace(context(), client, *request);
   auto response = co_await serve(client, std::move(*request), header.api_version);
+  if constexpr (is_audited) co_await audited->record(response);
   Buffers framed;
   co_await in_slices_if(body.size() >= large_request_bytes,
                         [&] { framed = count_and_frame(context().traffic, client, header, response); });

@@ -79,9 +79,13 @@ std::vector<ServiceRoute> LogConsole::routes() {
   return {router.route({.path = "/log", .method = HttpMethod::get}, std::bind_front(&LogConsole::list, this)),
           router.route({.path = "/log/topic"}, named(&LogConsole::topic)),
           router.route({.path = "/log/records"}, named(&LogConsole::records)),
-          router.route({.path = "/log/create", .superuser = true}, named(&LogConsole::create)),
-          router.route({.path = "/log/replicate", .superuser = true}, std::bind_front(&LogConsole::replicate, this)),
-          router.route({.path = "/log/delete", .superuser = true}, named(&LogConsole::remove))};
+          router.route({.path = "/log/create", .superuser = true, .act = {"CREATE TOPIC", {"name"}}},
+                       named(&LogConsole::create)),
+          router.route(
+              {.path = "/log/replicate", .superuser = true, .act = {"REPLICATE TOPIC", {"names", "all", "replicas"}}},
+              std::bind_front(&LogConsole::replicate, this)),
+          router.route({.path = "/log/delete", .superuser = true, .act = {"DELETE TOPIC", {"name"}}},
+                       named(&LogConsole::remove))};
 }
 
 Task<Result<json::object>> LogConsole::serve_named(Handler handler, const JsonCall& call) {

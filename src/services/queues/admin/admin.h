@@ -11,10 +11,12 @@ namespace asterism::queues {
 /// permission for; an empty `vhost` stands for all. Errors: those of Session.
 class Admin {
  public:
-  Admin(Broker& broker, std::optional<Principal> user) : broker_(broker), user_(std::move(user)) {}
+  /// `from`: see Session::Options.
+  Admin(Broker& broker, std::optional<Principal> user, std::optional<Address> from = {})
+      : broker_(broker), user_(std::move(user)), from_(std::move(from)) {}
 
   Session session_in(BytesView vhost) const {
-    return {broker_, {.vhost = Bytes(vhost), .user = user_, .is_operator = true}};
+    return {broker_, {.vhost = Bytes(vhost), .user = user_, .from = from_, .is_operator = true}};
   }
   const Topology& topology() const { return broker_.exchanges.topology(); }
   /// Before topology() and the lists are read. Errors also: not_found.
@@ -58,6 +60,7 @@ class Admin {
 
   Broker& broker_;
   const std::optional<Principal> user_;
+  const std::optional<Address> from_;
 };
 
 }  // namespace asterism::queues

@@ -50,7 +50,7 @@ class ManagementCall {
   using Answer = Task<Result<HttpResponse>>;
 
   ManagementCall(Broker& broker, const HttpRequest& request, std::optional<Principal> user, const json::object& body)
-      : broker_(broker), request_(request), user_(std::move(user)), admin_(broker, user_), body_(body) {}
+      : broker_(broker), request_(request), user_(std::move(user)), admin_(broker, user_, request.from), body_(body) {}
 
   Answer serve() {
     const std::string& subject = request_.segments.size() > 1 ? request_.segments[1] : request_.path;
@@ -156,6 +156,10 @@ class ManagementCall {
     co_return without_body(204);
   }
 
+  AuditedAct audit(std::string what) const {
+    return {broker_.context.audit, role_name(user_), request_.from, std::move(what)};
+  }
+
   Task<Result<const VirtualHost*>> fresh_host() {
     CO_TRY_STATUS(co_await admin_.refresh(""));
     co_return admin_.topology().vhost(vhost());
@@ -233,7 +237,8 @@ class ManagementCall {
     if (method == get) co_return with_json(names_one ? listed.front() : json::value(listed));
     if (method != delete_ || !names_one) co_return unknown();
     Session session = admin_.session_in(vhost());
-    CO_TRY_STATUS(co_await session.unbind(found.front()->to_proto()));
+    AuditedAct act = session.audit("DELETE BINDING", ends.source() + " TO " + ends.destination());
+    CO_TRY_STATUS(act.end(co_await session.unbind(found.front()->to_proto())));
     co_return without_body(204);
   }
 
@@ -252,11 +257,13 @@ class ManagementCall {
     }
     if (is(put, {"vhosts", "*"})) {
       const int status = admin_.topology().vhost(vhost()) ? 204 : 201;
-      CO_TRY_STATUS(co_await admin_.add_vhost(vhost()));
+      AuditedAct act = audit("ADD VHOST " + vhost());
+      CO_TRY_STATUS(act.end(co_await admin_.add_vhost(vhost())));
       co_return without_body(status);
     }
     if (!is(delete_, {"vhosts", "*"})) co_return unknown();
-    CO_TRY_STATUS(co_await admin_.delete_vhost(vhost()));
+    AuditedAct act = audit("DELETE VHOST " + vhost());
+    CO_TRY_STATUS(act.end(co_await admin_.delete_vhost(vhost())));
     co_return without_body(204);
   }
 
@@ -298,7 +305,8 @@ class ManagementCall {
       co_return with_json(file);
     }
     if (!is(post, {"definitions"}) && !is(post, {"definitions", "*"})) co_return unknown();
-    CO_TRY_STATUS(co_await admin_.import(vhost(), body_));
+    AuditedAct act = audit("IMPORT DEFINITIONS OF QUEUES");
+    CO_TRY_STATUS(act.end(co_await admin_.import(vhost(), body_)));
     co_return without_body(204);
   }
 

@@ -94,13 +94,15 @@ RouteAnswer access_key_route(Admin& admin, JsonCall& call) {
 std::vector<ServiceRoute> queue_routes(Broker& broker) {
   using enum JsonMember::Type;
   const JsonRouter router(broker.context.http_guard);
-  const auto route = [&](const char* action, RouteAnswer (*serve)(Admin&, JsonCall&), std::vector<JsonMember> members) {
+  const auto route = [&](const char* action, RouteAnswer (*serve)(Admin&, JsonCall&), std::vector<JsonMember> members,
+                         RouteAct act = {}) {
     members.push_back({"vhost", text});
     const JsonRouter::HandlerOf<json::object> handler = [&broker, serve](JsonCall& call) -> RouteAnswer {
-      Admin admin(broker, call.sender);
+      Admin admin(broker, call.sender, call.request.from);
       co_return co_await serve(admin, call);
     };
-    return router.route({.path = std::string("/queues/") + action, .members = std::move(members)}, handler);
+    return router.route(
+        {.path = std::string("/queues/") + action, .members = std::move(members), .act = std::move(act)}, handler);
   };
   const JsonMember name{"name", text};
   return {
@@ -110,10 +112,10 @@ std::vector<ServiceRoute> queue_routes(Broker& broker) {
       route("publish", publish_route,
             {{"exchange", text}, {"routing_key", text}, {"payload", text}, {"payload_encoding", text}, {"properties"}}),
       route("get", get_route, {name, {"count", number}, {"ackmode", text}, {"truncate", number}}),
-      route("access-key", access_key_route, {{"role", text}}),
+      route("access-key", access_key_route, {{"role", text}}, {"SHOW ACCESS KEY", {"role"}}),
       route("purge", purge_route, {name}),
       route("delete", delete_route, {name, {"if_empty", flag}}),
-      route("move", move_route, {name, {"to", text}, {"count", number}})};
+      route("move", move_route, {name, {"to", text}, {"count", number}}, {"MOVE MESSAGES", {"name", "to", "vhost"}})};
 }
 
 }  // namespace asterism::queues

@@ -15,8 +15,10 @@ class Connection {
         pipeline_(pipeline),
         input_(input),
         agreement_(std::move(agreement)),
-        session_(broker,
-                 {.vhost = agreement_.vhost, .user = agreement_.user, .on_progress = [this] { on_progress(); }}),
+        session_(broker, {.vhost = agreement_.vhost,
+                          .user = agreement_.user,
+                          .from = pipeline.stream().remote_address(),
+                          .on_progress = [this] { on_progress(); }}),
         link_(broker, pipeline, session_),
         close_timer_(broker.context.executor),
         tasks_(broker.context.executor) {

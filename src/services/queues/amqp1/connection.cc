@@ -96,7 +96,10 @@ class Connection {
  public:
   Connection(Broker& broker, Pipeline& pipeline, ClientInput& input, const Opening& opening)
       : input_(input),
-        session_(broker, {.vhost = opening.vhost, .user = opening.user, .on_progress = [this] { on_progress(); }}),
+        session_(broker, {.vhost = opening.vhost,
+                          .user = opening.user,
+                          .from = pipeline.stream().remote_address(),
+                          .on_progress = [this] { on_progress(); }}),
         peer_(broker, pipeline, session_),
         close_timer_(broker.context.executor),
         tasks_(broker.context.executor) {

@@ -41,6 +41,29 @@ bool is_from_foreign_page(const HttpRequest& request) {
   return (site != nullptr && *site != "none" && *site != "same-origin") || !is_same_origin(request);
 }
 
+/// The session records the deletions of queues and topics, and purges.
+bool is_audited(const Action& action) {
+  constexpr std::string_view audited[] = {"AddPermission",
+                                          "CancelMessageMoveTask",
+                                          "RemovePermission",
+                                          "SetQueueAttributes",
+                                          "SetSubscriptionAttributes",
+                                          "SetTopicAttributes",
+                                          "StartMessageMoveTask",
+                                          "Unsubscribe"};
+  return std::ranges::count(audited, action.name) > 0;
+}
+
+Task<Answer> serve_audited(const Action& action, Call& call) {
+  BytesView subject = call.path;
+  for (const char* name : {"QueueUrl", "TopicArn", "SubscriptionArn", "SourceArn", "TaskHandle"})
+    subject = call.parameters.text(name).value_or(subject);
+  AuditedAct act = call.session.audit(action.name, subject);
+  Answer answer = co_await action.serve(call);
+  (void)act.end(answer ? Status() : fail(ErrorCode::invalid_argument, "{}", answer.error().message));
+  co_return answer;
+}
+
 Task<Answer> serve_action(Endpoint& endpoint, HttpRequest& http, Request& request) {
   Broker& broker = endpoint.broker;
   constexpr size_t large_request_bytes = 128 << 10;  // one such request is decoded in a turn of the loop
@@ -65,7 +88,7 @@ Task<Answer> serve_action(Endpoint& endpoint, HttpRequest& http, Request& reques
     const std::string* value = http.header(name);
     return value != nullptr && value->size() <= trace_header_bytes_max && is_xml_text(*value) ? *value : "";
   };
-  Session session(broker, {.vhost = Bytes(Topology::default_vhost), .user = std::move(user)});
+  Session session(broker, {.vhost = Bytes(Topology::default_vhost), .user = std::move(user), .from = http.from});
   Call call{.endpoint = endpoint,
             .session = session,
             .parameters = Parameters(request.parameters),
@@ -75,7 +98,7 @@ Task<Answer> serve_action(Endpoint& endpoint, HttpRequest& http, Request& reques
             .trace_header = header("X-Amzn-Trace-Id"),
             .began = began,
             .has_client_gone = http.has_client_gone};
-  co_return co_await action->serve(call);
+  co_return co_await (is_audited(*action) ? serve_audited(*action, call) : action->serve(call));
 }
 
 /// Faults of the engine have the names of SQS.

@@ -214,7 +214,20 @@ Task<Result<proto::QueueInfo>> Session::touch_queue(Bytes name) {
   co_return std::move(*outcome.mutable_queue());
 }
 
+AuditedAct Session::audit(std::string_view words, BytesView name) const {
+  const std::string host = vhost() == Topology::default_vhost ? "" : " IN VHOST " + vhost();
+  return {options_.from ? broker_.context.audit : Audit(), role_name(user()), options_.from.value_or(Address()),
+          fmt::format("{} {}{}", words, name, host)};
+}
+
 Task<Result<uint64_t>> Session::delete_queue(Bytes name, bool if_unused, bool if_empty) {
+  // It would end with the connection anyway, and clients make one for each reply.
+  if (exclusive_queues_.contains(name)) co_return co_await remove_queue(std::move(name), if_unused, if_empty);
+  AuditedAct act = audit("DELETE QUEUE", name);
+  co_return act.end(co_await remove_queue(std::move(name), if_unused, if_empty));
+}
+
+Task<Result<uint64_t>> Session::remove_queue(Bytes name, bool if_unused, bool if_empty) {
   CO_TRY_STATUS(check(Permission::drop, queue_resources, name));
   proto::Command command = command_about(name);
   command.mutable_delete_queue()->set_if_unused(if_unused);
@@ -230,10 +243,11 @@ Task<Result<uint64_t>> Session::delete_queue(Bytes name, bool if_unused, bool if
 }
 
 Task<Result<uint64_t>> Session::purge_queue(Bytes name) {
-  CO_TRY_STATUS(check(Permission::read, queue_resources, name));
+  AuditedAct act = audit("PURGE QUEUE", name);
+  if (const Status allowed = check(Permission::read, queue_resources, name); !allowed) CO_TRY_STATUS(act.end(allowed));
   proto::Command command = command_about(name);
   command.set_purge(true);
-  CO_TRY(const proto::Outcome outcome, co_await propose(std::move(command)));
+  CO_TRY(const proto::Outcome outcome, act.end(co_await propose(std::move(command))));
   co_return outcome.queue().state().ready();
 }
 
@@ -272,6 +286,11 @@ Task<Status> Session::find_exchange(Bytes name) {
 }
 
 Task<Status> Session::delete_exchange(Bytes name, bool if_unused) {
+  AuditedAct act = audit("DELETE EXCHANGE", name);
+  co_return act.end(co_await remove_exchange(std::move(name), if_unused));
+}
+
+Task<Status> Session::remove_exchange(Bytes name, bool if_unused) {
   if (name.empty()) co_return is_default_exchange();
   if (name.starts_with(reserved_prefix))
     co_return fail(ErrorCode::unauthorized, "deletion of system exchange '{}' in vhost '{}' not allowed", name,

@@ -46,6 +46,8 @@ class Session {
   struct Options {
     Bytes vhost{};
     std::optional<Principal> user{};  // none: it may do everything
+    /// Of the client, for the audit log. None: the node itself acts, and nothing is recorded.
+    std::optional<Address> from{};
     /// An operator may use the exclusive queues of others, and has none.
     bool is_operator = false;
     /// After outcomes, and when failure() has become an error. It must not destroy the session.
@@ -64,6 +66,9 @@ class Session {
   Task<Result<Holder*>> holder_to_read(Bytes queue);
   Status check(Permission permission, std::string_view kind, BytesView name) const;
   Status check_user_id(const Properties& properties) const;
+
+  /// Records the act in the audit log, as "PURGE QUEUE orders", with the virtual host unless that is "/".
+  AuditedAct audit(std::string_view words, BytesView name) const;
 
   Task<Result<proto::QueueInfo>> declare_queue(QueueDeclaration declaration);
   Task<Result<proto::QueueInfo>> touch_queue(Bytes name);
@@ -109,6 +114,8 @@ class Session {
   Holder& holder_in(uint32_t group);
   proto::Command command_about(BytesView queue) const;
   Task<Result<proto::Outcome>> propose(proto::Command command, Holder* holder = nullptr);
+  Task<Result<uint64_t>> remove_queue(Bytes name, bool if_unused, bool if_empty);
+  Task<Status> remove_exchange(Bytes name, bool if_unused);
   Task<Status> place(proto::QueueName queue);
   Task<Result<proto::Outcome>> declare_in_its_group(proto::Command declaration);
   Task<Result<proto::Outcome>> declare_when_free(proto::Command declaration);

@@ -86,7 +86,10 @@ class Connection {
   Connection(Broker& broker, Pipeline& pipeline, ClientInput& input, const Greeting& greeting)
       : input_(input),
         greeting_(greeting),
-        session_(broker, {.vhost = greeting.vhost, .user = greeting.user, .on_progress = [this] { on_progress(); }}),
+        session_(broker, {.vhost = greeting.vhost,
+                          .user = greeting.user,
+                          .from = pipeline.stream().remote_address(),
+                          .on_progress = [this] { on_progress(); }}),
         link_(broker, pipeline, session_),
         close_timer_(broker.context.executor),
         tasks_(broker.context.executor) {

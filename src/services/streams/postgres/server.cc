@@ -15,7 +15,8 @@ PostgresServer::PostgresServer(const ServiceContext& context, Database& database
                            .random = context.random,
                            .query_bytes = context.memory_bytes / session::large_queries_max,
                            .scratch = std::make_shared<ScratchFolder>(context.disk, scratch_folder,
-                                                                      session::scratch_bytes_max)}},
+                                                                      session::scratch_bytes_max),
+                           .audit = context.audit}},
       // A client asks for TLS in plain text.
       connections_(context.executor, context.plain_clients, connections_max) {
   const std::shared_ptr<ScratchFolder>& scratch = shared_.sessions.scratch;

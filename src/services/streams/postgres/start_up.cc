@@ -121,6 +121,7 @@ class StartUp {
     if (user.empty() || user.size() > user_bytes_max || database.size() > user_bytes_max)
       return sql_error(sqlstate::invalid_authorization_specification,
                        "the start-up packet needs a user, and names of at most {} bytes", user_bytes_max);
+    greeted_.identity.from = greeted_.stream->remote_address();
     greeted_.identity.user = user;
     greeted_.identity.database = database.empty() ? user : database;
     return extensions;

@@ -41,7 +41,7 @@ json::object result_json(const session::StatementResult& result) {
 }
 
 Task<Result<session::Outcome>> run_for(session::Context& sessions, const JsonCall& call, Duration limit) {
-  session::Identity identity{.role = call.sender};
+  session::Identity identity{.role = call.sender, .from = call.request.from};
   if (call.sender) identity.user = call.sender->role();
   co_return co_await session::run_text(sessions, std::move(identity), call.text("sql"), call.number("rows", usual_rows),
                                        limit);

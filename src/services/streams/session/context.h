@@ -5,6 +5,7 @@
 #include "engine/ports/random.h"
 #include "engine/runtime/channel.h"
 #include "engine/storage/scratch_folder.h"
+#include "front/access/audit.h"
 #include "front/clients/memory_share.h"
 #include "services/streams/database/database.h"
 #include "services/streams/session/limits.h"
@@ -23,6 +24,7 @@ struct Context {
   std::shared_ptr<ScratchFolder> scratch;
   /// What a query's files must leave free of the disk now.
   std::function<uint64_t()> disk_bytes_of_others = [] { return uint64_t{0}; };
+  Audit audit{};
   MemoryShare memory{held_bytes_max};
   TransactionGate large_transactions{executor};
   /// Shared, because a computation keeps its query's turn, and may outlive the context.

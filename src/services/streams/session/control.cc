@@ -3,11 +3,21 @@
 
 namespace asterism::streams::session {
 
+Task<SqlStatus> Session::audited(std::string what, Task<SqlStatus> statement) {
+  AuditedAct act(context_.audit, role_name(identity_.role), identity_.from, std::move(what));
+  SqlStatus outcome = co_await std::move(statement);
+  (void)act.end(outcome ? Status() : asterism::fail(ErrorCode::invalid_argument, "{}", outcome.error().message));
+  co_return outcome;
+}
+
 Task<SqlStatus> Session::perform(Portal& portal, bool is_last) {
   const Statement& bound = portal.binding->statement;
   if (const auto* each = std::get_if<statement::Select>(&bound)) return select(portal, *each);
   if (const auto* each = std::get_if<statement::Follow>(&bound)) return follow(portal, *each);
-  if (const auto* each = std::get_if<statement::Write>(&bound)) return write(portal, *each, is_last);
+  if (const auto* each = std::get_if<statement::Write>(&bound)) {
+    if (each->kind != statement::Write::Kind::truncate) return write(portal, *each, is_last);
+    return audited("TRUNCATE TABLE " + each->table->name, write(portal, *each, is_last));
+  }
   if (const auto* each = std::get_if<statement::CopyIn>(&bound)) return copy_in(portal, *each);
   if (const auto* each = std::get_if<statement::Transaction>(&bound)) return control(portal, *each);
   if (const auto* each = std::get_if<statement::Declare>(&bound)) return declare(portal, *each);
@@ -21,7 +31,10 @@ Task<SqlStatus> Session::perform(Portal& portal, bool is_last) {
     portal.tag = ignored->tag;
     return finished(SqlStatus());
   }
-  return std::holds_alternative<statement::Empty>(bound) ? finished(SqlStatus()) : define(portal);
+  if (std::holds_alternative<statement::Empty>(bound)) return finished(SqlStatus());
+  // It only waits until the view has caught up.
+  if (std::holds_alternative<statement::Refresh>(bound)) return define(portal);
+  return audited(definition_act(bound), define(portal));
 }
 
 Task<SqlStatus> Session::control(Portal& portal, const statement::Transaction& command) {

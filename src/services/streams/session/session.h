@@ -10,6 +10,7 @@ struct Identity {
   std::optional<Principal> role{};  // none without logins
   std::string user = "asterism", database = "asterism";
   int32_t process_id = 0;
+  Address from{};
 };
 
 /// One task at a time. The caller answers every error, its own too, with fail(). Destroying the session rolls its
@@ -91,9 +92,12 @@ class Session {
   Task<SqlStatus> copy_in(Portal& portal, const statement::CopyIn& copy);
   Task<SqlStatus> write_changes();
   Task<SqlStatus> define(Portal& portal);
+  /// Of CREATE, ALTER or DROP, for the audit log.
+  static std::string definition_act(const Statement& bound);
 
   // In control.cc.
   Task<SqlStatus> perform(Portal& portal, bool is_last);
+  Task<SqlStatus> audited(std::string what, Task<SqlStatus> statement);
   Task<SqlStatus> control(Portal& portal, const statement::Transaction& command);
   SqlStatus set_modes(const statement::Transaction& modes);
   SqlStatus use_savepoint(Portal& portal, const statement::Transaction& command);

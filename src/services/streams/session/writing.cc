@@ -195,6 +195,16 @@ Task<SqlStatus> Session::write_changes() {
 }
 
 /// CREATE, DROP, ALTER and REFRESH take effect at once, also in a transaction.
+std::string Session::definition_act(const Statement& bound) {
+  if (const auto* create = std::get_if<statement::Create>(&bound))
+    return fmt::format("CREATE {} {}", noun_of(create->relation.kind), create->relation.name);
+  if (const auto* rename = std::get_if<statement::Rename>(&bound))
+    return fmt::format("ALTER {} {} RENAME TO {}", noun_of(rename->relation->kind), rename->relation->name,
+                       rename->name);
+  const auto& drop = std::get<statement::Drop>(bound);
+  return fmt::format("DROP {} {}{}", noun_of(drop.kind), fmt::join(drop.names, ", "), drop.cascade ? " CASCADE" : "");
+}
+
 Task<SqlStatus> Session::define(Portal& portal) {
   const Statement& bound = portal.binding->statement;
   Database& database = context_.database;

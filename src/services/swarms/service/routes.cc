@@ -128,13 +128,18 @@ std::vector<ServiceRoute> SwarmRoutes::routes() {
                                        upload_rate,      {"download_rate", number}, {"repair", flag}};
   const std::vector<JsonMember> of_members{
       {"add", text}, {"key", text}, {"remove", text}, {"allow", text}, {"disallow", text}};
-  return {route({.path = "/swarms/list", .members = {torrent}}, &SwarmRoutes::list),
-          route({.path = "/swarms/show", .members = {torrent, {"member", text}}}, &SwarmRoutes::show),
-          route({.path = "/swarms/make", .members = of_make}, &SwarmRoutes::make),
-          route({.path = "/swarms/making", .members = {{"making", number}}}, &SwarmRoutes::making),
-          route({.path = "/swarms/get", .members = of_get}, &SwarmRoutes::get),
-          route({.path = "/swarms/stop", .members = {torrent}}, &SwarmRoutes::remove),
-          route({.path = "/swarms/members", .members = of_members, .superuser = true}, &SwarmRoutes::members)};
+  const RouteAct of_tracker{
+      .words = "CHANGE TRACKER", .subjects = {"add", "remove", "allow", "disallow"}, .needs_subject = true};
+  return {
+      route({.path = "/swarms/list", .members = {torrent}}, &SwarmRoutes::list),
+      route({.path = "/swarms/show", .members = {torrent, {"member", text}}}, &SwarmRoutes::show),
+      route({.path = "/swarms/make", .members = of_make, .act = {"MAKE TORRENT", {"path", "seed"}}},
+            &SwarmRoutes::make),
+      route({.path = "/swarms/making", .members = {{"making", number}}}, &SwarmRoutes::making),
+      route({.path = "/swarms/get", .members = of_get, .act = {"GET TORRENT INTO", {"into"}}}, &SwarmRoutes::get),
+      route({.path = "/swarms/stop", .members = {torrent}, .act = {"STOP TORRENT", {"torrent"}}}, &SwarmRoutes::remove),
+      route({.path = "/swarms/members", .members = of_members, .superuser = true, .act = of_tracker},
+            &SwarmRoutes::members)};
 }
 
 Task<Status> SwarmRoutes::change(CatalogCommand command) {
