@@ -67,7 +67,7 @@ def test_keys_also_in_pipelines_transactions_and_scripts(cluster, acts):
     client.eval("return redis.call('flushall')", 0)
     client.script_load("return 1")
     client.script_flush()
-    must(cluster, "keys", "--db", 5, "FLUSHDB")
+    assert command("keys", "--data", cluster.data, "--db", 5, "FLUSHDB").returncode == 0
     with zookeeper.kazoo(cluster) as keeper:
         keeper.create("/locks")
         keeper.set_acls("/locks", keeper.get_acls("/locks")[0])
@@ -92,7 +92,7 @@ def test_files_keep_a_line_to_each_act_whatever_their_names(cluster, acts):
 
 
 def test_applications_chains_and_content(cluster, acts, tmp_path):
-    deploy(cluster, "idle", "function main() end")
+    deploy(cluster, "idle", "return {hello = function() return 1 end}")
     app(cluster, "stop", "idle")
     ethereum.ask(cluster, 0, "evm_increaseTime", 5, timeout=60)
     (tmp_path / "file").write_text("x")
