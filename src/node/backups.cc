@@ -2,6 +2,7 @@
 
 #include <ranges>
 
+#include "engine/cluster/rescue.h"
 #include "front/service/request_parts.h"
 #include "front/service/services.h"
 #include "node/node_rpc.h"
@@ -64,8 +65,12 @@ Result<BackupMessage> BackupMessage::decode(Bytes bytes) {
   return BackupMessage{.head = std::move(head.get_object()), .payload = std::move(bytes)};
 }
 
-Backups::Backups(Member& member, const AccessState& access, std::string cluster_name)
-    : member_(member), cluster_name_(std::move(cluster_name)), users_(member, access), tasks_(member.ports.executor) {
+Backups::Backups(Member& member, const AccessState& access, const Rescue& rescue, std::string cluster_name)
+    : member_(member),
+      rescue_(rescue),
+      cluster_name_(std::move(cluster_name)),
+      users_(member, access),
+      tasks_(member.ports.executor) {
   // Users come first: applications and torrents run with their permissions.
   add("users", users_);
   add("settings", settings_);
@@ -218,6 +223,7 @@ BackupMessage Backups::list_services() const {
                    {"not_built", boost::json::array(lacking_services().begin(), lacking_services().end())},
                    {"cluster", cluster_name_},
                    {"members", std::move(members)},
+                   {"given_up", rescue_.given_up()},
                    {"restores", std::move(restores)}}};
 }
 

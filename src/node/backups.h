@@ -32,6 +32,8 @@
 
 namespace asterism {
 
+class Rescue;
+
 namespace defect {
 /// A planted bug: restored data is live at once.
 inline constexpr Defect restore_without_rest{"restore_without_rest"};
@@ -60,7 +62,7 @@ class Backups {
   static constexpr size_t write_bytes_max = 1000 << 10;
 
   /// Registers its RPC handler and its metadata sections. The arguments must outlive it.
-  Backups(Member& member, const AccessState& access, std::string cluster_name);
+  Backups(Member& member, const AccessState& access, const Rescue& rescue, std::string cluster_name);
 
   /// In the order in which services are restored. The backup must live until stop().
   void add(std::string service, ServiceBackup& backup);
@@ -98,6 +100,7 @@ class Backups {
   Task<void> expire_sessions();
 
   Member& member_;
+  const Rescue& rescue_;
   const std::string cluster_name_;
   OpenRestores restores_;
   BackupScheduler scheduler_{member_};

@@ -117,7 +117,7 @@ ServiceContext Node::Parts::context_for(const ServiceDescriptor& service) {
 }
 
 void Node::Parts::make_backups() {
-  backups = std::make_unique<Backups>(*member, access, config.cluster_name);
+  backups = std::make_unique<Backups>(*member, access, *rescue, config.cluster_name);
   for (const ServiceDescriptor& service : all_services()) {
     ServiceBackup* backup = services.find(service.name)->second->backup();
     ASSERT(backup != nullptr || !service.backup.left_out_because.empty());

@@ -170,6 +170,27 @@ def test_the_old_majority_returns_and_learns_that_it_is_out(cluster):
         assert states(cluster) == {"n1": "up"} and counts(cluster) == (ROWS, 3 * RECORDS)
 
 
+def test_neither_side_of_a_rescue_pushes_out_the_backups_of_the_other(cluster, tmp_path):
+    folder = tmp_path / "backups"
+    must(cluster, "backup", folder, "--keep", 1)
+    cluster.kill(1)
+    cluster.kill(2)
+    with out_of_sight(cluster, "n2", "n3"):
+        rescue(cluster)
+        assert "before the rescue" in run(cluster, "backup", folder, "--keep", 1).stderr
+        must(cluster, "backup", folder, "--new-cluster")
+        must(cluster, "backup", folder, "--keep", 2)
+    cluster.kill(0)
+    with out_of_sight(cluster, "n1"):
+        with begun(cluster, "start", "n2") as second, begun(cluster, "start", "n3") as third:
+            assert second.wait(60) == third.wait(60) == 0
+        try:
+            assert "rescued without these machines" in run(cluster, "backup", folder, "--keep", 1).stderr
+        finally:
+            for name in "n2", "n3":
+                must(cluster, "node", "stop", name, "--force")
+
+
 def test_an_interrupted_rescue_goes_on(cluster):
     fill(cluster)
     must(cluster, "verify")

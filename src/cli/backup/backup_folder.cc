@@ -125,6 +125,7 @@ std::string BackupManifest::to_text() const {
                                                                       {"number", number},
                                                                       {"cluster", cluster},
                                                                       {"members", boost::json::value_from(members)},
+                                                                      {"given_up", given_up},
                                                                       {"taken_us", taken_us},
                                                                       {"lacking", boost::json::value_from(lacking)},
                                                                       {"parts", std::move(listed)}});
@@ -137,6 +138,7 @@ Result<BackupManifest> BackupManifest::parse(BytesView text) {
   BackupManifest manifest{.number = static_cast<uint32_t>(number_or_zero(object, "number")),
                           .cluster = text_or_empty(object, "cluster"),
                           .members = texts_in(object, "members"),
+                          .given_up = number_or_zero(object, "given_up"),
                           .taken_us = number_or_zero(object, "taken_us"),
                           .lacking = texts_in(object, "lacking")};
   for (const boost::json::value& each : array_member(object, "parts")) {

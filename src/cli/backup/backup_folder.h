@@ -38,6 +38,7 @@ struct BackupManifest {
   uint32_t number = 0;  // from 1 on
   std::string cluster{};
   std::vector<std::string> members{};  // their host ids, which tell clusters of one name apart
+  int64_t given_up = 0;                // by rescues; it tells a rescued cluster from what it was before
   int64_t taken_us = 0;                // when it began
   std::vector<std::string> lacking{};  // empty: it is complete
   std::vector<Part> parts{};           // in the order of saving

@@ -31,6 +31,7 @@ bool has_open_restore(const boost::json::object& cluster) {
 }  // namespace
 
 /// A cluster that was set up anew and is still empty must not push out the backups that it is to be restored from.
+/// Nor must a rescued cluster, which may lack writes that they have, or the machines that it has given up.
 Status BackupRun::read_backup_before(bool is_new_cluster) {
   TRY(const std::vector<uint32_t> numbers, folder_.numbers());
   manifest_.number = numbers.empty() ? 1 : numbers.back() + 1;
@@ -41,7 +42,16 @@ Status BackupRun::read_backup_before(bool is_new_cluster) {
     before_ = std::move(earlier).value_or(BackupManifest());
   }
   const bool shares_member = std::ranges::find_first_of(before_.members, manifest_.members) != before_.members.end();
-  if (before_.number == 0 || shares_member || is_new_cluster) return {};
+  if (before_.number == 0 || is_new_cluster || (shares_member && before_.given_up == manifest_.given_up)) return {};
+  if (shares_member && before_.given_up < manifest_.given_up)
+    return fail(ErrorCode::invalid_argument,
+                "backup {} in {} is from before the rescue, and may have writes that the cluster lacks. Name another "
+                "folder, or restore what is missing and then say --new-cluster once",
+                before_.number, folder_.path());
+  if (shares_member)
+    return fail(ErrorCode::invalid_argument,
+                "backup {} in {} is of a cluster that was rescued without these machines: name another folder",
+                before_.number, folder_.path());
   return fail(ErrorCode::invalid_argument,
               "backup {} in {} is of another cluster: it has none of these nodes. Name another folder, or say "
               "--new-cluster once if this cluster has taken the place of that one",
@@ -73,6 +83,7 @@ Task<Status> BackupRun::run(bool is_new_cluster) {
   CO_TRY(const boost::json::object cluster, co_await client_.connect());
   manifest_.cluster = text_or_empty(cluster, "cluster");
   manifest_.members = texts_in(cluster, "members");
+  manifest_.given_up = number_or_zero(cluster, "given_up");
   not_built_ = texts_in(cluster, "not_built");
   manifest_.taken_us = core_.clock().wall_now().us;
   CO_TRY_STATUS(read_backup_before(is_new_cluster));

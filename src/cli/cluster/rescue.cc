@@ -122,6 +122,8 @@ void print_rescue_outcome(const RescueOptions& options, const boost::json::objec
       print_line(fmt::format("lost in {}: {}", text_member(*each, "service"), text_member(*each, "what")));
   print_line(fmt::format("The cluster is rescued, and consists of {}.", machines_named(plan, "stay")));
   print_line(
+      "Earlier backups may have writes that it lacks, so their folder takes no further one without --new-cluster.");
+  print_line(
       as_typed("Let new machines join, and all data gets its replicas back: asterism node add on one computer,\n"
                "otherwise asterism node token."));
 }

@@ -25,6 +25,8 @@ class Rescue final : public MetadataSection {
   Task<Result<RescuePlan>> plan(NameOfScope name_of);
   /// Whether the nodes that the plan gives up are no members any more.
   bool has_ended(const RescuePlan& plan) const;
+  /// How many nodes all rescues of the cluster have given up.
+  size_t given_up() const { return given_up_.size(); }
   /// Completes when the change of members has begun, which then goes on by itself. After an error, plan and carry out
   /// again. Errors: timeout, and those of RPC.
   Task<Status> carry_out(RescuePlan plan, Instant deadline);
