@@ -55,7 +55,7 @@ def test_files(guarded):
     assert may_list(guarded, "grace", "/") and may_create(guarded, "grace", "/user/grace/own")
     assert may_create(guarded, "grace", "/tmp/own") and not may_read(guarded, "ada", "/tmp/own")
 
-    user(guarded, "grant", "grace", "select", "--on", "file /user/ada/open")
+    user(guarded, "grant", "grace", "select", "--on", "file /user/ada//open/")
     assert may_list(guarded, "grace", "/user/ada/open") and may_read(guarded, "grace", "/user/ada/open/note")
     assert not may_read(guarded, "grace", "/user/ada/open/secret"), "the mode still counts"
     assert not may_read(guarded, "grace", "/user/ada/open-not/note")

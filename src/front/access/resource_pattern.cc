@@ -31,12 +31,21 @@ std::string unescape_resource_name(std::string_view escaped) {
 
 }  // namespace
 
+/// As checks name a file: "reports/" is "/reports".
+static std::string checked_file_path(std::string_view text) {
+  std::string path = "/";
+  for (const char letter : text)
+    if (letter != '/' || !path.ends_with('/')) path += letter;
+  if (path.size() > 1 && path.ends_with('/')) path.pop_back();
+  return path;
+}
+
 ResourcePattern ResourcePattern::from_text(std::string_view kind, std::string_view text) {
   if (text == "*") return {std::string(kind)};
   if (text.ends_with("\\*"))
     return {std::string(kind), Match::name, std::string(text.substr(0, text.size() - 2)) + '*'};
   if (text.ends_with('*')) return {std::string(kind), Match::prefix, std::string(text.substr(0, text.size() - 1))};
-  return {std::string(kind), Match::name, std::string(text)};
+  return {std::string(kind), Match::name, kind == "files" ? checked_file_path(text) : std::string(text)};
 }
 
 ResourcePattern ResourcePattern::from_path(std::string_view path) {
