@@ -208,13 +208,20 @@ HttpRouter HttpFace::routes(bool outside) {
   return router;
 }
 
+static std::string restore_act(boost::json::object& head) {
+  const std::string item = text_or_empty(head, "item");
+  return fmt::format("RESTORE {}/{} FROM BACKUP {}{}{}", text_or_empty(head, "service"), text_or_empty(head, "part"),
+                     number_or_zero(head, "backup"), head["replace"] == true ? " REPLACING" : "",
+                     item.empty() ? "" : " ONLY " + item);
+}
+
 Task<Result<HttpResponse>> HttpFace::call_backups(HttpRequest request) {
   CO_TRY(BackupMessage message, BackupMessage::decode(std::move(request.body)));
   const std::string action = text_or_empty(message.head, "do");
-  if (action == "save" || action == "restore") {
-    const std::string part = text_or_empty(message.head, "service") + "/" + text_or_empty(message.head, "part");
-    operator_routes_->audit(request, (action == "save" ? "BACKUP " : "RESTORE ") + part, Status());
-  }
+  // Every backup has the tables.
+  if (action == "plan" && text_or_empty(message.head, "service") == "tables")
+    operator_routes_->audit(request, "BACKUP", Status());
+  if (action == "restore") operator_routes_->audit(request, restore_act(message.head), Status());
   if (action == "end" && message.head["abandons"] == true)
     operator_routes_->audit(request, "ABANDON RESTORE", Status());
   if (action == "schedule" || action == "unschedule")

@@ -219,13 +219,16 @@ Task<Status> BackupRestore::send_part(Transfer transfer) {
   const bool may_exist = choice_.replace || choice_.only_missing || part.service == interrupted_service_;
   transfer.has_ended = transfer.checks && may_exist;
   if (!transfer.has_ended) {
-    CO_TRY(BackupMessage opened, co_await client_.call({{"do", transfer.checks ? "check" : "restore"},
-                                                        {"service", part.service},
-                                                        {"part", part.name},
-                                                        {"home", part.home},
-                                                        {"replace", replaces(part.service)},
-                                                        {"renamed", !choice_.new_item.empty()},
-                                                        {"restore", is_recorded_ ? progress_.id() : ""}}));
+    CO_TRY(BackupMessage opened,
+           co_await client_.call({{"do", transfer.checks ? "check" : "restore"},
+                                  {"service", part.service},
+                                  {"part", part.name},
+                                  {"home", part.home},
+                                  {"replace", replaces(part.service)},
+                                  {"renamed", !choice_.new_item.empty()},
+                                  {"backup", manifest_.number},
+                                  {"item", choice_.new_item.empty() ? choice_.item : choice_.new_item},
+                                  {"restore", is_recorded_ ? progress_.id() : ""}}));
     transfer.request = std::move(opened.head);
     transfer.request["do"] = "write";
   }

@@ -33,11 +33,11 @@ Result<boost::json::object> ask_for_trail(const std::string& data, const std::st
 
 std::string describe_act(const boost::json::object& line) {
   const std::string user = text_member(line, "user"), outcome = text_member(line, "outcome");
+  // The outcome stands before the act, whose names could imitate one.
   std::string text =
-      fmt::format("{} {} {:<8} {:<21} {}", dim(text_member(line, "time")), bold(text_member(line, "node")),
-                  user.empty() ? "-" : user, text_member(line, "address"), text_member(line, "what"));
-  if (outcome != "done")
-    text += coloured(fmt::format("  {}: {}", outcome, text_member(line, "reason")), Colour::yellow);
+      fmt::format("{} {} {:<8} {:<21} {:<7} {}", dim(text_member(line, "time")), bold(text_member(line, "node")),
+                  user.empty() ? "-" : user, text_member(line, "address"), outcome, text_member(line, "what"));
+  if (outcome != "done") text += coloured(fmt::format("  ({})", text_member(line, "reason")), Colour::yellow);
   return text;
 }
 

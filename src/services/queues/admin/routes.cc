@@ -72,7 +72,9 @@ RouteAnswer purge_route(Admin& admin, JsonCall& call) {
 }
 
 RouteAnswer delete_route(Admin& admin, JsonCall& call) {
-  CO_TRY_STATUS(co_await admin.queue(vhost_in(call), call.text("name")));
+  // The session refuses a user without the permission too, and records that.
+  const Result<proto::QueueInfo> found = co_await admin.queue(vhost_in(call), call.text("name"));
+  if (!found && found.error().code != ErrorCode::unauthorized) co_return fail(found.error());
   Session session = admin.session_in(vhost_in(call));
   CO_TRY(const uint64_t purged, co_await session.delete_queue(call.text("name"), false, call.flag("if_empty")));
   co_return json::object{{"purged", purged}};
