@@ -43,6 +43,20 @@ FIRST_EPHEMERAL_PORT = 32768
 HIGHEST_STANDARD_PORT = 18519  # of a machine's third core
 # The miners' standard port, 30303, would be ephemeral with any offset.
 MINERS_PORT = 18303
+SENTINEL_PORT = 26379
+
+
+def reserve(port):
+    """The kernel gives a bound port to no outgoing connection. A node can still listen on it."""
+    holder = socket.socket()
+    holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+    with contextlib.suppress(OSError):  # another process of this suite has a cluster there
+        holder.bind(("127.0.0.1", port))
+    return holder
+
+
+# With an offset, Sentinel's port lies among the ephemeral ones.
+RESERVED = [reserve(SENTINEL_PORT + offset) for offset in (PORT_OFFSET, OTHER_PORT_OFFSET)]
 # Of the fixture small_disk.
 SMALL_DISK_MB = 320
 # Of processor time, in one turn of a node's event loop.

@@ -97,6 +97,13 @@ Status await_killed(RealCore& core, const NodeConfig& config) {
   return {};
 }
 
+void turn_off_named(NodeConfig& config, std::string_view name) {
+  for (const ServiceDescriptor& service : all_services())
+    if (service.name == name) config.turn_off(service);
+  for (const auto& [service, port] : all_ports())
+    if (port.is_added && port.name == name) config.faces.at(port.name).port = 0;
+}
+
 static void follow_supervisor(RealCore& core, NodeConfig& config) {
   std::optional<Result<std::string>> answer;
   ask_line(core, config.data_folder + "/../up.sock", R"({"action":"services-off"})", supervisor_limit,
@@ -106,8 +113,8 @@ static void follow_supervisor(RealCore& core, NodeConfig& config) {
   boost::system::error_code error;
   const boost::json::value names = boost::json::parse(**answer, error);
   if (!names.is_array()) return;
-  for (const ServiceDescriptor& service : all_services())
-    if (std::ranges::count(names.get_array(), boost::json::value(service.name)) > 0) config.turn_off(service);
+  for (const boost::json::value& name : names.get_array())
+    if (name.is_string()) turn_off_named(config, name.get_string());
 }
 
 static std::string describe_slow_start(const NodeConfig& config) {

@@ -56,4 +56,7 @@ Status check_reachable_address(const std::string& address);
 /// already_exists where one of the ports that the machine's nodes need cannot be listened on.
 Status check_ports_free(RealCore& core, const NodeConfig& config);
 
+/// Turns off the service or the added port (ServicePort::is_added) of this name.
+void turn_off_named(NodeConfig& config, std::string_view name);
+
 }  // namespace asterism

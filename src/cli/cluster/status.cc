@@ -305,6 +305,15 @@ void add_own_warnings(const std::vector<NodeAnswer>& answers, Duration asking, b
   problems["warnings"] = std::move(warnings);
 }
 
+/// See ServicePort::is_added. Only the settings of a node in a folder of this machine are known.
+void print_unopened_ports(const NodeConfig& node) {
+  if (node.data_folder.empty()) return;
+  for (const auto& [service, port] : all_ports())
+    if (port.is_added && !node.is_off(service) && node.faces.at(port.name).port == 0)
+      print_line(dim(fmt::format("the port for {} is off: {}_port = {} in each node.toml opens it at the next start",
+                                 port.clients, port.name, port.standard)));
+}
+
 struct StatusOptions {
   std::string data = default_data_folder;
   bool json = false, checks = false;
@@ -335,6 +344,7 @@ int run_status(const StatusOptions& options) {
   } else {
     print_table(machines);
     print_services(services, machines);
+    if (!machines.empty()) print_unopened_ports(machines.front().config);
     print_last_complaints(*answers);
     print_help_for_dead(machines);
     print_problems(array_member(problems, "hot"), coloured("hot", Colour::yellow));

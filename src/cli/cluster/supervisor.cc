@@ -81,6 +81,10 @@ static bool is_free(RealCore& core, const ServicePort& port, const Address& addr
          (port.transport == ServicePort::Transport::tcp || core.datagrams().bind(address));
 }
 
+void Supervisor::turn_off_taken(NodeConfig& config) const {
+  for (const auto& [name, why] : services_off_) turn_off_named(config, name);
+}
+
 /// A service whose port is taken on one node is off on all, since each has a part in it. That is an error if the
 /// service was asked for, or holds data.
 Status Supervisor::find_service_ports() {
@@ -95,12 +99,12 @@ Status Supervisor::find_service_ports() {
       if (address.port == 0 || is_free(core_, port, address)) continue;
       const std::string taken = fmt::format("{} is taken, so {} are not served: {} chooses another port",
                                             address.to_string(), port.clients, port.option());
-      const bool wanted = std::ranges::find(options_.services, service.name) != options_.services.end() ||
-                          options_.service_ports.contains(std::string(port.name)) ||
-                          std::ranges::any_of(nodes_, holds_data);
-      if (wanted) return fail(ErrorCode::unavailable, "{}", taken);
-      services_off_[service.name] = taken;
-      for (Node& each : nodes_) each.config.turn_off(service);
+      const bool is_needed =
+          std::ranges::count(options_.services, service.name) > 0 || std::ranges::any_of(nodes_, holds_data);
+      if (options_.service_ports.contains(std::string(port.name)) || (is_needed && !port.is_added))
+        return fail(ErrorCode::unavailable, "{}", taken);
+      services_off_[port.is_added ? port.name : service.name] = taken;
+      for (Node& each : nodes_) turn_off_taken(each.config);
       break;
     }
   }
@@ -131,8 +135,7 @@ void Supervisor::look_at_folders() {
       Node& node = nodes_.emplace_back();
       node.config = std::move(config);
       node.joined = announced_;
-      for (const ServiceDescriptor& service : all_services())
-        if (services_off_.contains(service.name)) node.config.turn_off(service);
+      turn_off_taken(node.config);
     }
   }
   adopt_running();

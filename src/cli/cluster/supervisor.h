@@ -69,6 +69,7 @@ class Supervisor {
   /// Learns of nodes that joined.
   void look_at_folders();
   Status find_service_ports();
+  void turn_off_taken(NodeConfig& config) const;
   Status watch_all();
   void announce_ready();
   void print_banner() const;
@@ -100,7 +101,7 @@ class Supervisor {
   std::string problem_;
   bool announced_ = false, stopping_ = false;
   std::optional<Error> failure_;
-  std::map<std::string_view, std::string> services_off_;  // why, by name
+  std::map<std::string_view, std::string> services_off_;  // why, by the name of a service or of an added port
   std::optional<std::string> admin_password_;             // made up by this start
   bool adds_logins_ = false;                              // to a cluster that has run without
   TaskGroup tasks_{core_.executor()};

@@ -301,6 +301,15 @@ static bool has_local_layout(const NodeConfig& node) {
   return node.data_folder.ends_with("/" + node.name) && std::ranges::all_of(node.seeds, is_local);
 }
 
+/// See ServicePort::is_added.
+static void keep_added_ports_off(NodeConfig& node, const NodeConfig& before, const ClusterOptions& options) {
+  for (const auto& [service, port] : all_ports()) {
+    const bool was_off = before.faces.at(port.name).port == 0 && !before.is_off(service);
+    if (port.is_added && was_off && !options.service_ports.contains(std::string(port.name)))
+      node.faces.at(port.name).port = 0;
+  }
+}
+
 /// Gives nodes other ports, and leaves their names, addresses and members as they are.
 static Result<std::vector<NodeConfig>> with_changed_ports(std::vector<NodeConfig> nodes,
                                                           const ClusterOptions& options) {
@@ -308,8 +317,10 @@ static Result<std::vector<NodeConfig>> with_changed_ports(std::vector<NodeConfig
   const auto apply = std::ranges::all_of(nodes, has_local_layout) ? apply_ports : apply_named_ports;
   const std::vector<NodeConfig> before = nodes;
   for (NodeConfig& node : nodes) {
+    const NodeConfig old = node;
     const uint16_t old_rpc_port = node.rpc_port;
     TRY_STATUS(apply(node, options));
+    keep_added_ports_off(node, old, options);
     if (node.rpc_port == old_rpc_port) continue;
     for (MemberConfig& member : node.seeds)
       member.rpc_port =
@@ -365,6 +376,7 @@ Result<std::vector<NodeConfig>> read_or_found_cluster(const ClusterOptions& opti
     if (!known) config.cores = options.cores.value_or(1);
     if (known) config.cores = std::max(config.cores, static_cast<uint32_t>(founding_cores));
     if (!known || new_ports) TRY_STATUS(apply_ports(config, options));
+    if (known && new_ports) keep_added_ports_off(config, before.front(), options);
     if (known && !new_ports) {
       config.http_port = before.front().http_port;
       config.rpc_port = before.front().rpc_port;

@@ -199,6 +199,9 @@ Result<Address> read_advertised(std::string_view setting, std::string_view text)
               setting, text);
 }
 
+/// What node.toml means where it does not name the port.
+uint16_t unwritten_number(const ServicePort& port) { return port.is_added ? 0 : port.standard; }
+
 /// A port that was not chosen is off if one of the node's required ports has its number.
 Result<NodeConfig::Faces> read_faces(TableReader& in, std::set<uint16_t> taken) {
   NodeConfig::Faces faces;
@@ -210,7 +213,7 @@ Result<NodeConfig::Faces> read_faces(TableReader& in, std::set<uint16_t> taken) 
       taken.insert(face.port);
       continue;
     }
-    TRY(face.port, in.service_port(port_key, taken.contains(port.standard) ? uint16_t{0} : port.standard));
+    TRY(face.port, in.service_port(port_key, taken.contains(port.standard) ? uint16_t{0} : unwritten_number(port)));
     TRY(const std::string advertised, in.text_or(address_key, ""));
     if (advertised.empty()) continue;
     TRY(face.advertised, read_advertised(address_key, advertised));
@@ -240,7 +243,7 @@ std::string format_services(const NodeConfig& config) {
   std::string text;
   for (const auto& [service, port] : all_ports()) {
     const auto& [number, advertised] = config.faces.at(port.name);
-    if (service.required || number != port.standard) text += fmt::format("{}_port = {}\n", port.name, number);
+    if (service.required || number != unwritten_number(port)) text += fmt::format("{}_port = {}\n", port.name, number);
     if (!advertised.host.empty())
       text += fmt::format("{}_address = \"{}\"\n", port.name,
                           advertised.port != 0 ? advertised.to_string() : advertised.host);

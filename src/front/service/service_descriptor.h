@@ -36,6 +36,9 @@ struct ServicePort {
   Transport transport = Transport::tcp;
   /// Another program may serve the port in the node's place, so a taken port does not turn the service off.
   bool may_be_taken = false;
+  /// A later release has added the port to its service. It is off in a cluster that an earlier one has created, since
+  /// another server may use it, until the operator names it. If it is taken, the service stays on.
+  bool is_added = false;
   /// The port is of use only while this setting is set. `up` then chooses `standard_with_setting`.
   const ServiceSetting* setting = nullptr;
   uint16_t standard_with_setting = 0;
