@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <string_view>
 
 #include "engine/cluster/feature_level.h"
 
@@ -9,6 +10,11 @@ namespace asterism::keys {
 
 /// The groups of Redis's and ZooKeeper's data.
 inline constexpr FeatureLevel keys_feature_level = 14;
+/// Settings for eviction and events, one line for blocked clients, tracking, and the commands with flag::added.
+inline constexpr FeatureLevel cache_feature_level = 18;
+
+/// Whose commands, replies and errors it follows.
+inline constexpr std::string_view redis_version = "7.0.15";
 
 inline constexpr uint32_t databases = 16;
 inline constexpr size_t key_bytes_max = 64 << 10;

@@ -75,7 +75,7 @@ void add_keys_commands(CLI::App& app, Chosen& chosen, DemoParts& demo) {
   all->require_subcommand(0, 1);
   all->footer(
       "  asterism keys\n  asterism keys SET greeting hello\n  asterism keys --cluster GET cart:7\n"
-      "  asterism keys scan 'cart:*'\n  asterism keys import dump.rdb");
+      "  asterism keys scan 'cart:*'\n  asterism keys import dump.rdb\n  asterism keys export dump.rdb");
   add_common_options(*all);
   add_keyspace_options(*all, *options);
   const auto add = [&](const char* name, const char* help, const char* examples, KeysAction action) {
@@ -102,6 +102,11 @@ void add_keys_commands(CLI::App& app, Chosen& chosen, DemoParts& demo) {
   import->add_flag("--replace", options->replace, "Overwrite keys that exist");
   import->add_flag("-c,--cluster", options->cluster, "Into the sharded keyspace of Redis Cluster");
   import->add_option("-n,--db", options->database, "Only this database of the source (all)");
+
+  CLI::App* out = add("export", "Write all keys and functions to an RDB file, which Redis loads",
+                      "  asterism keys export dump.rdb\n  asterism keys export slots.rdb --cluster", export_keys);
+  out->add_option("file", options->file, "The new file")->required();
+  out->add_flag("-c,--cluster", options->cluster, "The sharded keyspace of Redis Cluster");
 
   // This comes last, or the subcommands would also accept unknown words.
   choose_redis_command(*all, chosen, options);

@@ -18,16 +18,6 @@ namespace {
 
 constexpr size_t rdb_read_bytes = 256 << 10, left_out_named_max = 100, import_attempts_max = 5;
 
-/// For the pass that only checks a file.
-class DiscardingSink final : public rdb::Sink {
- public:
-  Status begin(const rdb::Key&) override { return {}; }
-  Status add(rdb::Step) override { return {}; }
-  Status end() override { return {}; }
-  Status skip_key(const rdb::Key&, const std::string&) override { return {}; }
-  Status skip_other(const std::string&) override { return {}; }
-};
-
 class KeysImport {
  public:
   KeysImport(const KeysOptions& options, RealCore& core, KeysClient& client)
@@ -49,7 +39,7 @@ class KeysImport {
       return conclude(write([&] { return read_descriptor(file.get(), rdb_read_bytes); }, 0));
     TRY(const uint64_t size, size_of_file(file.get(), path));
     const rdb::Source source = [&] { return read_file_at(file.get(), bytes_read_, rdb_read_bytes, path); };
-    DiscardingSink nowhere;
+    rdb::DiscardingSink nowhere;
     if (const Status checked = rdb::read(with_progress(source, size, "checked"), nowhere); !checked)
       return fail(checked.error().code, "{}: {}. Nothing was imported", path, checked.error().message);
     return write_with_retries([&] { return write(source, size); }, true);

@@ -26,10 +26,6 @@ return redis.call(unpack(words)))";
 /// Lua's unpack() takes somewhat less than 8,000.
 constexpr size_t gathered_words_max = 7000;
 
-bool takes_many_members(std::string_view command) {
-  return command == "RPUSH" || command == "SADD" || command == "ZADD" || command == "HSET";
-}
-
 std::vector<uint32_t> find_tags_of_slots() {
   std::vector<uint32_t> tags(keys::resp::slots);
   for (uint32_t tag = 1, missing = keys::resp::slots; missing > 0; ++tag) {
@@ -56,6 +52,18 @@ Bytes KeyWriter::draft_name_for(BytesView name) {
 
 Status KeyWriter::skip_key(const rdb::Key& key, const std::string& reason) {
   return next_item() && is_wanted(key) ? leave_out(key, reason) : Status();
+}
+
+Status KeyWriter::add_library(BytesView code) {
+  if (!next_item()) return {};
+  KeysCommand load{"FUNCTION", "LOAD", Bytes(code)};
+  if (options_.replaces) load.insert(load.begin() + 2, "REPLACE");
+  const std::string what = "the library " + printable(code.substr(0, std::min(code.find('\n'), key_bytes_shown)));
+  if (KeysClient::cost_of(load) > KeysClient::cost_max) return leave_out(what + ": load it with a Redis client");
+  TRY(const boost::json::array replies, await_replies(client_.run({std::move(load)})));
+  const std::optional<std::string> error = error_of_reply(replies[0]);
+  // One that exists is kept, as a key is.
+  return !error || error->starts_with("ERR Library '") ? Status() : leave_out(what + ": " + *error);
 }
 
 Status KeyWriter::skip_other(const std::string& what) { return next_item() ? leave_out(what) : Status(); }
@@ -94,7 +102,7 @@ Status KeyWriter::begin(const rdb::Key& key) {
 
 Status KeyWriter::add(rdb::Step step) {
   const size_t cost = KeysClient::cost_of(step.arguments);
-  const bool joins = step_ && takes_many_members(step.command) && step_cost_ + cost <= step_cost_wanted;
+  const bool joins = step_ && step.takes_many_members() && step_cost_ + cost <= step_cost_wanted;
   if (!joins) TRY_STATUS(queue_step());
   if (!key_) return {};
   if (joins) {

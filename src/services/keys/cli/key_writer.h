@@ -2,7 +2,7 @@
 #pragma once
 
 #include "services/keys/cli/keys_client.h"
-#include "services/keys/cli/rdb_reader.h"
+#include "services/keys/rdb/rdb_reader.h"
 
 namespace asterism {
 
@@ -31,6 +31,7 @@ class KeyWriter final : public rdb::Sink {
   Status add(rdb::Step step) override;
   Status end() override;
   Status skip_key(const rdb::Key& key, const std::string& reason) override;
+  Status add_library(BytesView code) override;
   Status skip_other(const std::string& what) override;
   /// Writes what has been gathered. Call it after the last key.
   Status flush();

@@ -62,6 +62,12 @@ Task<Result<boost::json::object>> KeysClient::overview() {
   return routes_.call({.path = "/keys/overview", .repeatable = true});
 }
 
+Task<Result<boost::json::object>> KeysClient::snapshot(boost::json::object wanted) {
+  const bool begins = !wanted.contains("id");
+  return routes_.call(
+      {.path = "/keys/snapshot", .body = std::move(wanted), .repeatable = begins, .limit = keys_call_limit});
+}
+
 std::optional<std::string> error_of_reply(const boost::json::value& reply) {
   if (!reply.is_object() || !reply.get_object().contains("error")) return std::nullopt;
   return text_member(reply.get_object(), "error");

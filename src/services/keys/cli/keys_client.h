@@ -26,6 +26,7 @@ class KeysClient {
   /// The same, but the first error reply becomes the error invalid_argument.
   Task<Result<boost::json::array>> run_all(std::vector<KeysCommand> commands);
   Task<Result<boost::json::object>> overview();
+  Task<Result<boost::json::object>> snapshot(boost::json::object wanted);
 
   uint64_t database = 0;  // SELECT changes it
   bool is_cluster = false;

@@ -13,6 +13,7 @@ struct KeysOptions {
   KeysCommand command;              // empty: the prompt, or standard input
   std::string pattern = "*", type;  // of scan
   std::string source;               // of import
+  std::string file;                 // of export
   bool replace = false;             // of import
 };
 
@@ -21,6 +22,7 @@ struct KeysOptions {
 Status run_keys_commands(const KeysOptions& options, RealCore& core, KeysClient& client);
 Status scan_keys(const KeysOptions& options, RealCore& core, KeysClient& client);
 Status show_keys_status(const KeysOptions& options, RealCore& core, KeysClient& client);
+Status export_keys(const KeysOptions& options, RealCore& core, KeysClient& client);
 Status import_keys(const KeysOptions& options, RealCore& core, KeysClient& client);
 
 }  // namespace asterism

@@ -4,6 +4,9 @@
 
 #include "engine/base/assert.h"
 #include "engine/base/hash.h"
+#include "services/keys/commands/members.h"
+#include "services/keys/commands/table.h"
+#include "services/keys/commands/waiters.h"
 #include "services/keys/resp/glob.h"
 #include "services/keys/resp/number.h"
 #include "services/keys/resp/request.h"
@@ -66,19 +69,33 @@ Result<uint32_t> Call::database() {
 
 uint64_t Call::random(uint64_t bound) { return xxh3(BytesView(), ++caller.seed) % bound; }
 
-Result<bool> Call::matches(BytesView pattern, BytesView text) {
+Result<bool> Call::matches(BytesView pattern, BytesView text) { return matches_within(budget(), pattern, text); }
+
+Status Call::run_as(Arguments other) {
+  const Command& inner = *find_command(other[0]);
+  TRY_STATUS(inner.check_arity(other));
+  TRY_STATUS(budget().spend(other.size()));
+  Call call(inner, other, caller, keys, reply);
+  return inner.run(call);
+}
+
+Result<bool> matches_within(Budget& budget, BytesView pattern, BytesView text) {
   // Behind a star each letter of the text may meet the rest of the pattern.
   const size_t star = pattern.find('*');
   const size_t repeated = star == BytesView::npos ? 0 : pattern.size() - star;
-  TRY_STATUS(budget().spend(1 + (pattern.size() + repeated * text.size()) / 256));
+  TRY_STATUS(budget.spend(1 + (pattern.size() + repeated * text.size()) / 256));
   return resp::matches(pattern, text);
 }
 
-Result<std::optional<Key>> Call::first_filled(Arguments names, Type type) {
+Result<std::optional<Key>> Call::first_filled(Arguments names, Type type, BytesView line) {
   for (const BytesView name : names) {
     TRY(Key key, open(name));
-    if (key.type == type) return std::optional(std::move(key));
-    if (key.exists() && !caller.is_retry) return wrong_type();
+    if (key.type != type) {
+      if (key.exists() && !caller.is_retry) return wrong_type();
+      continue;
+    }
+    TRY(const bool has_turn, waiters::has_turn(*this, name, line, member_count(key)));
+    if (has_turn) return std::optional(std::move(key));
   }
   return std::nullopt;
 }

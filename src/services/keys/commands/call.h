@@ -32,10 +32,17 @@ struct Caller {
   /// The command has blocked before.
   bool is_retry = false;
   FeatureLevel level = newest_feature_level;
+  /// Not all replicas run the command, so its reply may tell what only this one knows.
+  bool is_unlogged = false;
+  /// See waiters.h. The ticket is 0 until the command has blocked.
+  bool waits_in_line = false, overtakes = false;
+  uint64_t ticket = 0;
 
   // Set by commands.
 
   std::optional<Block> block{};
+  /// The ticket of the client for whom the command has left an element.
+  uint64_t ahead = 0;
   /// Packed commands for the group that has the channels.
   std::vector<Bytes> forwards{};
   size_t forwarded_bytes = 0;
@@ -91,11 +98,13 @@ class Call : public ArgumentReader {
   Budget& budget() { return keys.draft.budget; }
   /// Below `bound`, which is not 0.
   uint64_t random(uint64_t bound);
-  /// Charges the budget for a pattern.
   Result<bool> matches(BytesView pattern, BytesView text);
+  /// Runs another command on the same keys, with its reply and its errors.
+  Status run_as(Arguments other);
 
-  /// The first of these keys that has members. A key of another type is an error, except for a client that is blocked.
-  Result<std::optional<Key>> first_filled(Arguments names, Type type);
+  /// The first of these keys that has a member for this client. A key of another type is an error, except for a client
+  /// that is blocked. `line`: that of Block.
+  Result<std::optional<Key>> first_filled(Arguments names, Type type, BytesView line = {});
   /// Makes the client wait, where it may.
   void block(Block block);
   /// Has the client's node run this command in the group of the channels, after the commit.
@@ -128,6 +137,8 @@ struct Ranks {
   static Ranks within_string(int64_t first, int64_t last, uint64_t size);
 };
 
+/// Charges the budget for the pattern.
+Result<bool> matches_within(Budget& budget, BytesView pattern, BytesView text);
 Result<int64_t> to_integer(BytesView argument);
 /// Seconds, with decimals.
 Result<uint64_t> to_timeout_ms(BytesView argument);

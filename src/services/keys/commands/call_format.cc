@@ -22,6 +22,11 @@ void Calls::append_to(Bytes& message, uint32_t number) const {
     for (const proto::Watched& key : watched) out.generated(Proto::kWatchedFieldNumber, key);
     out.varint(Proto::kIsRetryFieldNumber, is_retry);
     for (const proto::Watched& key : to_watch) out.generated(Proto::kToWatchFieldNumber, key);
+    if (!waits_in_line) return;
+    out.varint(Proto::kWaitsInLineFieldNumber, waits_in_line);
+    out.varint(Proto::kTicketFieldNumber, ticket);
+    out.varint(Proto::kSeenAheadFieldNumber, seen_ahead);
+    out.varint(Proto::kOvertakesFieldNumber, overtakes);
   };
   append_fields(message, [&](auto& out) { out.message(number, write_calls); });
 }
@@ -47,6 +52,10 @@ Result<Calls> Calls::in(BytesView bytes) {
       case Proto::kWatchedFieldNumber: is_whole &= parse_inner(field, calls.watched.emplace_back()); break;
       case Proto::kIsRetryFieldNumber: calls.is_retry = flag; break;
       case Proto::kToWatchFieldNumber: is_whole &= parse_inner(field, calls.to_watch.emplace_back()); break;
+      case Proto::kWaitsInLineFieldNumber: calls.waits_in_line = flag; break;
+      case Proto::kTicketFieldNumber: calls.ticket = field.value(); break;
+      case Proto::kSeenAheadFieldNumber: calls.seen_ahead = field.value(); break;
+      case Proto::kOvertakesFieldNumber: calls.overtakes = flag; break;
       default: break;
     }
     // clang-format on

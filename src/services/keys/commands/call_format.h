@@ -21,6 +21,8 @@ struct Calls {
   uint32_t unreadable = 0, unwritable = 0;
   bool lacks_disk = false, is_transaction = false, is_retry = false;
   std::vector<proto::Watched> watched{}, to_watch{};
+  bool waits_in_line = false, overtakes = false;
+  uint64_t ticket = 0, seen_ahead = 0;
 
   /// Appends them to a message, as its field of this number.
   void append_to(Bytes& message, uint32_t number) const;

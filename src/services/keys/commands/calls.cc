@@ -2,6 +2,7 @@
 
 #include "engine/base/work.h"
 #include "services/keys/commands/table.h"
+#include "services/keys/commands/waiters.h"
 #include "services/keys/resp/request.h"
 
 namespace asterism::keys {
@@ -23,7 +24,11 @@ class CallsRun {
                 .lacks_disk = calls.lacks_disk,
                 .may_block = !calls.is_transaction,
                 .is_retry = calls.is_retry,
-                .level = stage.level},
+                .level = stage.level,
+                .is_unlogged = stage.mode != Stage::Mode::write,
+                .waits_in_line = calls.waits_in_line && stage.level >= cache_feature_level,
+                .overtakes = calls.overtakes,
+                .ticket = calls.ticket},
         outcome_(outcome),
         reply_(outcome.replies, calls.is_resp3 ? resp::Protocol::resp3 : resp::Protocol::resp2) {
     if (stage.group == standalone_group) return;
@@ -54,6 +59,8 @@ class CallsRun {
     const size_t start = replies.size(), forwards = caller_.forwards.size(), acts = caller_.acts.size();
     const uint32_t database = caller_.database;
     Keyspace keys(stage_.map, stage_.head, stage_.now_ms, {~calls_.unreadable, ~calls_.unwritable});
+    const Settings& settings = stage_.head.settings;
+    if (settings.evicts_by_recency() || settings.evicts_by_frequency()) keys.uses = stage_.uses;
     Status done = run(keys);
     const bool has_changes = done && keys.draft.has_changes();
     const bool is_wanted = keys.draft.budget.report_work();
@@ -73,12 +80,17 @@ class CallsRun {
       caller_.forwards.resize(forwards);
       caller_.acts.resize(acts);
       caller_.block.reset();
+      caller_.ticket = calls_.ticket;
     }
     if (caller_.block) {
       note_block(start);
       return false;
     }
     ++outcome_.answered;
+    if (stage_.counts != nullptr) {
+      stage_.counts->hits += keys.counts.hits;
+      stage_.counts->misses += keys.counts.misses;
+    }
     outcome_.failed += replies[start] == '-';
     work_ += keys.draft.budget.work();
     if (stage_.level >= long_commands_feature_level)
@@ -92,13 +104,21 @@ class CallsRun {
       reply_.buffer() += arguments_[1];
       return {};
     }
-    const Command* command = arguments_.empty() ? nullptr : find_command(arguments_[0]);
+    const Command* command = arguments_.empty() ? nullptr : find_command(arguments_[0], stage_.level);
     if (command == nullptr) return fail(ErrorCode::unsupported, "a replica does not know this command");
     name_operation(command->name);
+    caller_.ahead = 0;
     TRY_STATUS(execute(*command, arguments_, caller_, keys, reply_));
     if (caller_.block && (caller_.block->keys.size() > blocked_keys_max || request.size() > blocked_request_bytes_max))
       return fail(ErrorCode::too_large, "a command that blocks has at most {} keys and {} bytes", blocked_keys_max,
                   blocked_request_bytes_max);
+    return caller_.waits_in_line && stage_.mode == Stage::Mode::write ? join_or_leave_lines(keys) : Status();
+  }
+
+  Status join_or_leave_lines(Keyspace& keys) {
+    if (!caller_.block) return caller_.ticket != 0 ? waiters::leave(keys, caller_.ticket) : Status();
+    if (!caller_.block->line || caller_.ticket != 0) return {};
+    TRY(caller_.ticket, waiters::join(keys, caller_.database, *caller_.block));
     return {};
   }
 
@@ -118,6 +138,8 @@ class CallsRun {
     block.set_line(caller_.block->line.value_or(""));
     block.set_retry(std::move(caller_.block->retry));
     block.set_timeout_reply(reply_.buffer().substr(reply_start));
+    block.set_ticket(caller_.ticket);
+    block.set_ahead(caller_.ahead);
     reply_.buffer().resize(reply_start);
   }
 

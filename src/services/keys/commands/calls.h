@@ -32,6 +32,9 @@ struct Stage {
   FeatureLevel level = newest_feature_level;
   /// Called when the commands have done so much work that their replies should not wait for those of others.
   std::function<void()> on_costly{};
+  /// Both may be null.
+  KeyCounts* counts = nullptr;
+  KeyUses* uses = nullptr;
 };
 
 /// Stops at a command that blocks, and behind one that has filled the outcome. All failures become error replies.

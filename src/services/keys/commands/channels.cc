@@ -1,4 +1,4 @@
-// PUBLISH and PUBSUB. The database of channels has three keys, each with a tree:
+// PUBLISH and PUBSUB. They have three keys in the database of channels, each with a tree:
 //   holders        a holder: nothing
 //   subscriptions  the kind in a byte, the sized name, and a holder: its subscribers there, as a varint
 //   messages       a number: Message. The key's count is their bytes. The number 0 has the last number, as a varint.
@@ -85,16 +85,9 @@ Status add_message(Keyspace& keys, const std::set<uint64_t>& holders, proto::Mes
   return messages.save();
 }
 
-template <ChannelKind kind>
-Status publish(Call& call) {
-  TRY_STATUS(call.keys.check_writable(channels_database));
-  const BytesView channel = call.next(), payload = call.next();
-  if (channel.size() > key_bytes_max) return refuse("ERR a channel's name has at most {} bytes", key_bytes_max);
-  if (call.caller.is_sharded()) {
-    TRY_STATUS(call.forward());
-    return call.answer(0);
-  }
-  TRY(Key all, open(call.keys, "subscriptions"));
+/// Returns the number of its subscribers.
+Result<uint64_t> send(Keyspace& keys, ChannelKind kind, BytesView channel, BytesView payload) {
+  TRY(Key all, open(keys, "subscriptions"));
   std::set<uint64_t> holders;
   uint64_t receivers = 0;
   const auto add = [&](const Subscription& each) {
@@ -105,16 +98,37 @@ Status publish(Call& call) {
   TRY_STATUS(visit_subscriptions(all, prefix_of(kind, channel), add));
   if (kind == ChannelKind::plain)
     TRY_STATUS(visit_subscriptions(all, prefix_of(ChannelKind::pattern), [&](const Subscription& each) -> Status {
-      TRY(const bool fits, call.matches(each.name, channel));
+      TRY(const bool fits, matches_within(keys.draft.budget, each.name, channel));
       return fits ? add(each) : Status();
     }));
-  if (receivers == 0) return call.answer(0);
+  if (receivers == 0) return 0;
   proto::Message message;
   message.set_is_sharded(kind == ChannelKind::sharded);
+  message.set_is_invalidation(kind == ChannelKind::invalidations);
   message.set_channel(Bytes(channel));
   message.set_payload(Bytes(payload));
-  TRY_STATUS(add_message(call.keys, holders, std::move(message)));
+  TRY_STATUS(add_message(keys, holders, std::move(message)));
+  return receivers;
+}
+
+template <ChannelKind kind>
+Status publish_for(Call& call) {
+  TRY_STATUS(call.keys.check_writable(channels_database));
+  const BytesView channel = call.next(), payload = call.next();
+  if (channel.size() > key_bytes_max) return refuse("ERR a channel's name has at most {} bytes", key_bytes_max);
+  if (call.caller.is_sharded()) {
+    TRY_STATUS(call.forward());
+    return call.answer(0);
+  }
+  TRY(const uint64_t receivers, send(call.keys, kind, channel, payload));
   return call.answer_count(receivers);
+}
+
+/// Subscriptions to invalidations come last in the tree.
+Status note_tracking(Keyspace& keys, Key& all) {
+  TRY(const uint64_t first, all.members.rank_of(prefix_of(ChannelKind::invalidations)));
+  keys.head.settings.is_tracked = first < all.members.size();
+  return {};
 }
 
 Result<std::set<Bytes>> names_of(Call& call, Key& all, ChannelKind kind) {
@@ -164,6 +178,22 @@ std::unexpected<Error> dropped() { return fail(ErrorCode::not_found, "the node's
 
 }  // namespace
 
+Status publish(Keyspace& keys, BytesView channel, BytesView payload) {
+  TRY_STATUS(send(keys, ChannelKind::plain, channel, payload));
+  return {};
+}
+
+Status invalidate(Keyspace& keys, BytesView names) {
+  TRY_STATUS(send(keys, ChannelKind::invalidations, "", names));
+  return {};
+}
+
+Result<uint64_t> stored_bytes(Keyspace& keys) {
+  constexpr uint64_t entry_overhead_bytes = 24;
+  TRY(const Key messages, open(keys, "messages"));
+  return messages.count + messages.members.size() * entry_overhead_bytes;
+}
+
 Result<bool> has_holder(Keyspace& keys, uint64_t holder) {
   TRY(Key holders, open(keys, "holders"));
   TRY(const std::optional<Bytes> entry, holders.members.get(big_endian(holder)));
@@ -180,6 +210,7 @@ Result<uint64_t> subscribe(Keyspace& keys, const proto::Subscribe& change) {
     const Bytes at = prefix_of(static_cast<ChannelKind>(each.kind()), each.name()) + big_endian(change.holder());
     TRY_STATUS(each.subscribers() == 0 ? all.members.remove(at) : all.members.put(at, varint(each.subscribers())));
   }
+  if (!change.changes().empty()) TRY_STATUS(note_tracking(keys, all));
   if (!change.changes().empty()) TRY_STATUS(all.save());
   TRY(Key messages, open(keys, "messages"));
   return last_number(messages);
@@ -194,6 +225,7 @@ Status drop_holder(Keyspace& keys, uint64_t holder) {
   if (!holders.exists()) {
     TRY(Key messages, open(keys, "messages"));
     TRY_STATUS(messages.remove());
+    keys.head.settings.is_tracked = false;
     return all.remove();
   }
   std::vector<Bytes> own;
@@ -202,6 +234,7 @@ Status drop_holder(Keyspace& keys, uint64_t holder) {
     return true;
   }));
   for (const Bytes& key : own) TRY_STATUS(all.members.remove(key));
+  TRY_STATUS(note_tracking(keys, all));
   return all.save();
 }
 
@@ -229,8 +262,8 @@ Result<std::optional<proto::Messages>> messages_after(Keyspace& keys, const prot
 }
 
 constexpr Command table[] = {
-    {"publish", 3, flag::logged, no_key, publish<ChannelKind::plain>},
-    {"spublish", 3, flag::logged, one_key, publish<ChannelKind::sharded>},
+    {"publish", 3, flag::logged, no_key, publish_for<ChannelKind::plain>},
+    {"spublish", 3, flag::logged, one_key, publish_for<ChannelKind::sharded>},
     {"pubsub", -2, flag::reads, no_key, pubsub},
 };
 

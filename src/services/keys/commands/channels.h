@@ -7,7 +7,7 @@
 namespace asterism::keys {
 
 /// The numbers are stored.
-enum class ChannelKind : uint8_t { plain = 0, pattern = 1, sharded = 2 };
+enum class ChannelKind : uint8_t { plain = 0, pattern = 1, sharded = 2, invalidations = 3 };
 
 namespace channels {
 
@@ -15,6 +15,13 @@ namespace channels {
 inline constexpr uint64_t kept_bytes_max = 64 << 20, kept_ms = 60'000;
 /// Queries for messages wait for this.
 inline constexpr BytesView subject = "messages";
+
+/// As PUBLISH.
+Status publish(Keyspace& keys, BytesView channel, BytesView payload);
+/// For the subscribers of ChannelKind::invalidations: see Message.is_invalidation.
+Status invalidate(Keyspace& keys, BytesView names);
+/// About what the kept messages take of Head::stored_bytes.
+Result<uint64_t> stored_bytes(Keyspace& keys);
 
 /// Returns the number of the last message before it. Errors: not_found, for a holder that was dropped.
 Result<uint64_t> subscribe(Keyspace& keys, const proto::Subscribe& change);

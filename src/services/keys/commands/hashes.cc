@@ -110,10 +110,9 @@ Status list(Call& call) {
     if (with_values) write_value(call.reply, stored);
     return true;
   };
-  if (size > ordered_fields_max) return key.members.visit(0, size, write);
-  TRY(auto fields, key.members.gather(0, size));
-  std::ranges::sort(fields, {}, counting([](const Tree::Item& field) { return number_in(field.value); }));
-  for (const Tree::Item& field : fields) write(field.key, field.value);
+  TRY(const auto fields, ordered_fields(key));
+  if (!fields) return key.members.visit(0, size, write);
+  for (const Tree::Item& field : *fields) write(field.key, field.value);
   return {};
 }
 
@@ -174,6 +173,15 @@ constexpr Command table[] = {
 namespace asterism::keys {
 
 Commands hash_commands() { return hashes::table; }
+
+BytesView value_of_field(BytesView stored) { return hashes::value_in(stored); }
+
+Result<std::optional<std::vector<Tree::Item>>> ordered_fields(Key& hash) {
+  if (hash.members.size() > hashes::ordered_fields_max) return std::nullopt;
+  TRY(auto fields, hash.members.gather(0, hash.members.size()));
+  std::ranges::sort(fields, {}, counting([](const Tree::Item& field) { return hashes::number_in(field.value); }));
+  return fields;
+}
 
 Result<std::optional<Bytes>> field_of(Key& hash, BytesView name) {
   TRY(const auto field, hashes::Field::find(hash, name));

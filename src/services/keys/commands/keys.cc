@@ -114,8 +114,28 @@ Status persist(Call& call) {
   return call.answer(1);
 }
 
+/// OBJECT IDLETIME and OBJECT FREQ.
+Status tell_use(Call& call, bool is_frequency) {
+  TRY(const Key key, call.open(call.next()));
+  if (!key.exists()) return call.answer_bulk(std::nullopt);
+  const Settings& settings = call.keys.head.settings;
+  if (is_frequency ? !settings.evicts_by_frequency() : !settings.evicts_by_recency())
+    return refuse("ERR An {} maxmemory policy is not selected, {} not tracked.", is_frequency ? "LFU" : "LRU",
+                  is_frequency ? "access frequency" : "idle time");
+  if (!call.caller.is_unlogged || call.keys.uses == nullptr)
+    return refuse("ERR the uses of a key are not known in a script or transaction that writes");
+  const KeyUses::Use use = call.keys.uses->find(call.caller.database, key.name(), call.keys.now_ms);
+  if (is_frequency) return call.answer_count(use.frequency);
+  return use.time_ms == 0 ? call.answer(-1)
+                          : call.answer_count((call.keys.now_ms - std::min(call.keys.now_ms, use.time_ms)) / 1000);
+}
+
 /// For the tools that show them: one reference, and the encoding that Redis has for a large value of this type.
 Status object(Call& call) {
+  if (call.left() == 2 && call.caller.level >= cache_feature_level) {
+    if (call.option("idletime")) return tell_use(call, false);
+    if (call.option("freq")) return tell_use(call, true);
+  }
   const bool counts = call.left() == 2 && call.option("refcount");
   if (!counts && (call.left() != 2 || !call.option("encoding"))) return unknown_subcommand(call.arguments);
   TRY(const Key key, call.open(call.next()));
@@ -146,9 +166,9 @@ Status memory(Call& call) {
 constexpr Command table[] = {
     {"del", -2, flag::writes, all_keys, count_existing<true>},
     {"unlink", -2, flag::writes, all_keys, count_existing<true>},
-    {"exists", -2, flag::reads, all_keys, count_existing<false>},
+    {"exists", -2, flag::reads | flag::peeks, all_keys, count_existing<false>},
     {"touch", -2, flag::reads, all_keys, count_existing<false>},
-    {"type", 2, flag::reads, one_key, type},
+    {"type", 2, flag::reads | flag::peeks, one_key, type},
     {"rename", 3, flag::writes, two_keys, rename<true>},
     {"renamenx", 3, flag::writes, two_keys, rename<false>},
     {"move", 3, flag::writes, one_key, move},
@@ -157,13 +177,13 @@ constexpr Command table[] = {
     {"pexpire", -3, flag::writes, one_key, expire<1, true>},
     {"expireat", -3, flag::writes, one_key, expire<1000, false>},
     {"pexpireat", -3, flag::writes, one_key, expire<1, false>},
-    {"ttl", 2, flag::reads, one_key, ttl<1000, true>},
-    {"pttl", 2, flag::reads, one_key, ttl<1, true>},
-    {"expiretime", 2, flag::reads, one_key, ttl<1000, false>},
-    {"pexpiretime", 2, flag::reads, one_key, ttl<1, false>},
+    {"ttl", 2, flag::reads | flag::peeks, one_key, ttl<1000, true>},
+    {"pttl", 2, flag::reads | flag::peeks, one_key, ttl<1, true>},
+    {"expiretime", 2, flag::reads | flag::peeks, one_key, ttl<1000, false>},
+    {"pexpiretime", 2, flag::reads | flag::peeks, one_key, ttl<1, false>},
     {"persist", 2, flag::writes, one_key, persist},
-    {"object", -2, flag::reads, {2, 2, 1}, object},
-    {"memory", -2, flag::reads, {2, 2, 1}, memory},
+    {"object", -2, flag::reads | flag::peeks, {2, 2, 1}, object},
+    {"memory", -2, flag::reads | flag::peeks, {2, 2, 1}, memory},
 };
 
 }  // namespace asterism::keys::any_type

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "engine/base/hash.h"
+#include "services/keys/resp/number.h"
 
 namespace asterism::keys {
 
@@ -16,6 +17,33 @@ Bytes hash_key(uint32_t hash) {
   Bytes key = "m";
   ByteWriter(key).u32_be(hash);
   return key;
+}
+
+/// Ends early where the members are large, and then sets the cursor.
+Result<std::vector<Tree::Item>> gather_page(Call& call, Key& key, Ranks range, uint64_t& cursor) {
+  constexpr size_t page_bytes_wanted = 4 << 20;
+  const auto hash_in = [](BytesView at) { return load_big_endian<uint32_t>(at.data() + 1); };
+  std::vector<Tree::Item> items;
+  size_t bytes = 0;
+  Status held;
+  TRY_STATUS(key.members.visit(range.from, range.to, [&](BytesView at, BytesView value) {
+    bytes += at.size() + value.size();
+    const bool is_full = bytes > page_bytes_wanted && call.caller.level >= cache_feature_level;
+    if (is_full && !items.empty() && hash_in(at) != hash_in(items.back().key)) {
+      cursor = hash_in(at);
+      return false;
+    }
+    items.push_back({Bytes(at), Bytes(value)});
+    return (held = call.budget().hold(at.size() + value.size())).has_value();
+  }));
+  TRY_STATUS(held);
+  return items;
+}
+
+void order_integers(std::vector<Tree::Item>& items) {
+  const auto number = [](const Tree::Item& item) { return resp::parse_integer(member_in(item.key)); };
+  if (std::ranges::all_of(items, [&](const Tree::Item& item) { return number(item).has_value(); }))
+    std::ranges::sort(items, {}, number);
 }
 
 /// Different ranks below `size`, by Floyd's algorithm.
@@ -72,7 +100,9 @@ Status scan_members(Call& call, Type type, WriteValue write_value) {
     TRY(to, next_hash == 0 ? size : key.members.rank_of(hash_key(next_hash)));
     cursor = to == size ? 0 : next_hash;
   }
-  TRY(const auto items, key.members.gather(from, to));
+  TRY(auto items, gather_page(call, key, {from, to}, cursor));
+  if (type == Type::set && size <= ordered_integers_max && call.caller.level >= cache_feature_level)
+    order_integers(items);
   std::vector<const Tree::Item*> chosen;
   for (const Tree::Item& item : items) {
     TRY(const bool fits, options.pattern ? call.matches(*options.pattern, member_in(item.key)) : true);

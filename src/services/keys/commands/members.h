@@ -6,6 +6,9 @@
 
 namespace asterism::keys {
 
+/// Up to here the integers of a set come in ascending order, as from Redis.
+inline constexpr size_t ordered_integers_max = 512;
+
 /// The member's key in the tree: the byte m, four bytes of its hash, and the member.
 Bytes member_key(BytesView member);
 inline BytesView member_in(BytesView key) { return key.substr(1 + sizeof(uint32_t)); }

@@ -1,4 +1,6 @@
 // EVAL and SCRIPT. A script is a string in the database of scripts, under its name.
+#include "services/keys/commands/scripts.h"
+
 #include "engine/base/ascii.h"
 #include "services/keys/commands/table.h"
 #include "services/keys/script/script.h"
@@ -23,15 +25,19 @@ Result<Key> keep(Call& call, BytesView source, uint64_t expiry_ms) {
   return key;
 }
 
-Status run_for_script(Arguments arguments, Caller& caller, Keyspace& keys, bool may_write, resp::Reply& reply) {
-  const Command* command = find_command(arguments[0]);
-  if (command == nullptr)
+Status run_for_script(Arguments arguments, Caller& caller, Keyspace& keys, LuaCall::Access access, resp::Reply& reply) {
+  const Command* command = find_command(arguments[0], caller.level);
+  if (access == LuaCall::Access::none)
+    reply.error("ERR Redis commands are not allowed while a library is loaded");
+  else if (command == nullptr && is_word(arguments[0], "info") && caller.level >= cache_feature_level)
+    reply.verbatim(fmt::format("# Server\r\nredis_version:{}\r\n\r\n# Replication\r\nrole:master\r\n", redis_version));
+  else if (command == nullptr)
     reply.error("ERR Unknown Redis command called from script");
   else if (!command->check_arity(arguments))
     reply.error("ERR Wrong number of args calling Redis command from script");
   else if (command->has(flag::no_script))
     reply.error("ERR This Redis command is not allowed from script");
-  else if (!may_write && command->has(flag::writes | flag::logged))
+  else if (access == LuaCall::Access::read && command->has(flag::writes | flag::logged))
     reply.error("ERR Write commands are not allowed from read-only scripts.");
   else
     return execute(*command, arguments, caller, keys, reply);
@@ -39,31 +45,17 @@ Status run_for_script(Arguments arguments, Caller& caller, Keyspace& keys, bool 
 }
 
 Status run(Call& call, Key& stored) {
-  TRY(const int64_t count, call.integer());
-  if (count < 0) return refuse("ERR Number of keys can't be negative");
-  if (std::cmp_greater(count, call.left())) return refuse("ERR Number of keys can't be greater than number of args");
+  TRY(const Arguments keys, take_script_keys(call));
   // Also where the script is compiled already, since the read costs the same on all replicas only then.
   TRY(const Bytes value, stored.read());
   const bool may_write = call.command.has(flag::logged) && value[0] == 0;
-
-  Caller& caller = call.caller;
-  const uint32_t database = caller.database;
-  const bool may_block = std::exchange(caller.may_block, false);
-  caller.is_in_script = true;
-  const script::Run script{
-      .name = stored.name(),
-      .source = [&] { return value.substr(1); },
-      .keys = call.take(static_cast<size_t>(count)),
-      .arguments = call.rest(),
-      .call = [&](Arguments command,
-                  resp::Reply& reply) { return run_for_script(command, caller, call.keys, may_write, reply); },
-      .instructions = call.budget().instructions,
-      .seed = call.random(UINT64_MAX)};
-  const Status ran = script::run(script, call.reply);
-  caller.database = database;
-  caller.may_block = may_block;
-  caller.is_in_script = false;
-  return ran;
+  return run_lua(call,
+                 {.name = stored.name(),
+                  .source = [&] { return value.substr(1); },
+                  .keys = keys,
+                  .arguments = call.rest(),
+                  .access = may_write ? LuaCall::Access::write : LuaCall::Access::read},
+                 call.reply);
 }
 
 Status eval(Call& call) {
@@ -121,4 +113,37 @@ constexpr Command table[] = {
 
 }  // namespace asterism::keys::scripts
 
-asterism::keys::Commands asterism::keys::script_commands() { return scripts::table; }
+namespace asterism::keys {
+
+Commands script_commands() { return scripts::table; }
+
+Result<Arguments> take_script_keys(Call& call) {
+  TRY(const int64_t count, call.integer());
+  if (count < 0) return refuse("ERR Number of keys can't be negative");
+  if (std::cmp_greater(count, call.left())) return refuse("ERR Number of keys can't be greater than number of args");
+  return call.take(static_cast<size_t>(count));
+}
+
+Status run_lua(Call& call, const LuaCall& lua, resp::Reply& reply) {
+  Caller& caller = call.caller;
+  const uint32_t database = caller.database;
+  const bool may_block = std::exchange(caller.may_block, false);
+  caller.is_in_script = true;
+  const auto run_command = [&](Arguments command, resp::Reply& out) {
+    return scripts::run_for_script(command, caller, call.keys, lua.access, out);
+  };
+  const script::Run script{.name = lua.name,
+                           .source = lua.source,
+                           .keys = lua.keys,
+                           .arguments = lua.arguments,
+                           .call = std::ref(run_command),
+                           .instructions = call.budget().instructions,
+                           .seed = call.random(UINT64_MAX)};
+  const Status ran = script::run(script, reply);
+  caller.database = database;
+  caller.may_block = may_block;
+  caller.is_in_script = false;
+  return ran;
+}
+
+}  // namespace asterism::keys

@@ -8,9 +8,6 @@ namespace asterism::keys::sets {
 
 namespace {
 
-/// Up to here integers come in ascending order, as from Redis.
-constexpr size_t ordered_integers_max = 512;
-
 using Items = std::vector<Tree::Item>;
 enum class Operation : uint8_t { intersection, sum, difference };
 

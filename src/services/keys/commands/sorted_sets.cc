@@ -129,10 +129,11 @@ Status pop(Call& call) {
 
 /// With a count the members are written in an array, each in one of its own.
 Status pop_from_first(Call& call, Arguments names, bool highest, std::optional<uint64_t> count, uint64_t timeout_ms) {
-  TRY(std::optional<Key> key, call.first_filled(names, Type::zset));
+  constexpr BytesView line = "zset";
+  TRY(std::optional<Key> key, call.first_filled(names, Type::zset, line));
   if (!key) {
     Block block = block_on(names, timeout_ms);
-    block.line = "zset";
+    block.line = Bytes(line);
     call.block(std::move(block));
     call.reply.null_array();
     return {};

@@ -81,6 +81,10 @@ std::optional<StreamId> StreamId::next() const {
 
 Result<StoredStream> StoredStream::open(Call& call, BytesView name) {
   TRY(Key key, call.open(name, Type::stream));
+  return of(std::move(key));
+}
+
+Result<StoredStream> StoredStream::of(Key key) {
   StoredStream stream{std::move(key)};
   TRY_STATUS(stream.read(stream_head_key, stream.head));
   return stream;

@@ -34,6 +34,7 @@ class StoredStream {
  public:
   /// Opens a key of this type, which may not exist.
   static Result<StoredStream> open(Call& call, BytesView name);
+  static Result<StoredStream> of(Key key);
 
   bool exists() const { return key.exists(); }
   StreamId last_id() const { return StreamId::decode(head.last_id()); }

@@ -4,7 +4,7 @@ namespace asterism::keys {
 
 Result<StreamGroup> StreamGroup::open(Call& call, BytesView stream_name, BytesView name) {
   TRY(StoredStream stream, StoredStream::open(call, stream_name));
-  StreamGroup group{std::move(stream), Bytes(name)};
+  StreamGroup group{std::move(stream), Bytes(name), call.keys.changes};
   TRY(const bool exists, group.stream.read(stream_key::group(name), group.record));
   if (exists) return group;
   if (call.command.name == "xgroup" || call.command.name == "xinfo")
@@ -15,13 +15,17 @@ Result<StreamGroup> StreamGroup::open(Call& call, BytesView stream_name, BytesVi
 
 Status StreamGroup::save() {
   TRY_STATUS(stream.write(stream_key::group(name), record));
-  return stream.save();
+  TRY_STATUS(stream.save());
+  if (has_new_consumer && !changes.empty()) changes.back().events = {{'t', "xgroup-createconsumer"}};
+  return {};
 }
 
 Status StreamGroup::note_seen(BytesView consumer, uint64_t now_ms) {
   proto::StreamConsumer seen;
   seen.set_seen_ms(now_ms);
-  return stream.write(consumer_key(consumer), seen);
+  TRY(const bool is_new, stream.key.members.put(consumer_key(consumer), seen.SerializeAsString()));
+  has_new_consumer |= is_new;
+  return {};
 }
 
 Result<std::optional<proto::StreamDelivery>> StreamGroup::delivery_of(StreamId id) {

@@ -27,7 +27,9 @@ struct StreamGroup {
 
   StoredStream stream;
   Bytes name;
+  std::vector<KeyChange>& changes;  // of its keyspace
   proto::StreamGroup record{};
+  bool has_new_consumer = false;
 };
 
 }  // namespace asterism::keys

@@ -1,6 +1,7 @@
 // The commands that change the consumer groups of streams.
 #include "services/keys/commands/stream_group.h"
 #include "services/keys/commands/table.h"
+#include "services/keys/commands/waiters.h"
 #include "services/keys/resp/number.h"
 
 namespace asterism::keys::groups {
@@ -52,7 +53,7 @@ Status create(Call& call) {
   const BytesView stream_name = call.next(), name = call.next();
   TRY(const Position position, Position::take(call, true));
   TRY(StoredStream stream, open_existing(call, stream_name, position.creates_stream));
-  StreamGroup group{std::move(stream), Bytes(name)};
+  StreamGroup group{std::move(stream), Bytes(name), call.keys.changes};
   TRY(const bool exists, group.stream.read(stream_key::group(name), group.record));
   if (exists) return refuse("BUSYGROUP Consumer Group name already exists");
   group.record.set_number(group.stream.head.groups_made());
@@ -129,9 +130,16 @@ Status count_read(StreamGroup& group, StreamId id) {
   return {};
 }
 
+Bytes line_of(const StreamRead& read) { return Bytes("group ").append(*read.group); }
+
 Status deliver_new(Call& call, const StreamRead& read, StreamGroup& group, StreamReplies& replies) {
   TRY(const Ranks waiting, group.stream.behind(stream_key::entries, group.last_id()));
   if (waiting.size() == 0) return {};
+  if (read.timeout_ms) {
+    const uint64_t enough_for = (waiting.size() - 1) / read.count + 1;
+    TRY(const bool has_turn, waiters::has_turn(call, group.stream.key.name(), line_of(read), enough_for));
+    if (!has_turn) return {};
+  }
   const Ranks range = waiting.first(read.count);
   TRY(const auto entries, group.stream.key.members.gather(range.from, range.to));
   replies.add(group.stream.key.name()).array(entries.size());
@@ -194,7 +202,7 @@ Status xreadgroup(Call& call) {
   }
   if (replies.empty() && read.timeout_ms) {
     Block block = block_on(read.names, *read.timeout_ms);
-    block.line = Bytes("group ").append(*read.group);
+    block.line = line_of(read);
     call.block(std::move(block));
   }
   replies.finish();

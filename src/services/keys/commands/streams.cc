@@ -91,8 +91,9 @@ Status xadd(Call& call) {
   TRY_STATUS(stream.key.members.put(stream_key::entry(id), resp::pack(call.rest())));
   stream.head.set_last_id(id.encode());
   stream.head.set_entries_added(stream.head.entries_added() + 1);
-  TRY_STATUS(trim.apply(stream));
+  TRY(const uint64_t trimmed, trim.apply(stream));
   TRY_STATUS(stream.save());
+  if (trimmed > 0 && !call.keys.changes.empty()) call.keys.changes.back().events = {{'t', "xadd"}, {'t', "xtrim"}};
   return call.answer_bulk(id.text());
 }
 

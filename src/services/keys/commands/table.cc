@@ -1,6 +1,9 @@
 #include "services/keys/commands/table.h"
 
+#include "engine/base/ascii.h"
 #include "services/keys/commands/command_index.h"
+#include "services/keys/commands/events.h"
+#include "services/keys/commands/eviction.h"
 
 namespace asterism::keys {
 
@@ -8,7 +11,7 @@ namespace {
 
 constexpr uint64_t command_work = 5;
 
-Status admit(const Command& command, Arguments arguments, const Caller& caller, const Keyspace& keys) {
+Status admit(const Command& command, Arguments arguments, const Caller& caller, Keyspace& keys) {
   TRY_STATUS(command.check_arity(arguments));
   // Most writes tell something of what was there.
   if (command.has(flag::reads | flag::writes)) TRY_STATUS(keys.check_readable(caller.database));
@@ -16,6 +19,7 @@ Status admit(const Command& command, Arguments arguments, const Caller& caller, 
   if (command.has(flag::grows) && caller.lacks_disk)
     return fail(ErrorCode::no_space,
                 "command not allowed while the disk is nearly full; delete keys or add disk space");
+  if (command.has(flag::grows) && keys.head.settings.bytes_max != 0) TRY_STATUS(eviction::check_room(keys));
   if (!caller.is_sharded()) return {};
   for (const BytesView key : command.keys_in(arguments))
     if (const uint32_t slot = resp::slot_of(key); slot < caller.first_slot || slot >= caller.end_slot)
@@ -28,10 +32,12 @@ Status admit(const Command& command, Arguments arguments, const Caller& caller, 
 const std::vector<const Command*>& all_commands() {
   static const std::vector<const Command*> all = [] {
     std::vector<const Command*> commands;
-    for (const Commands part : {bit_commands(), channel_commands(), database_commands(), hash_commands(),
-                                key_commands(), lcs_commands(), list_commands(), script_commands(), set_commands(),
-                                sort_commands(), sorted_set_commands(), sorted_set_range_commands(), stream_commands(),
-                                stream_group_commands(), stream_info_commands(), string_commands()})
+    for (const Commands part :
+         {bit_commands(),      channel_commands(),      database_commands(),    dump_commands(),
+          function_commands(), geo_commands(),          hash_commands(),        hyperloglog_commands(),
+          key_commands(),      lcs_commands(),          list_commands(),        script_commands(),
+          set_commands(),      sort_commands(),         sorted_set_commands(),  sorted_set_range_commands(),
+          stream_commands(),   stream_group_commands(), stream_info_commands(), string_commands()})
       for (const Command& command : part) commands.push_back(&command);
     return commands;
   }();
@@ -47,11 +53,26 @@ const Command* find_command(BytesView name) {
   return by_name.find(name);
 }
 
+const Command* find_command(BytesView name, FeatureLevel level) {
+  const Command* command = find_command(name);
+  return command != nullptr && command->has(flag::added) && level < cache_feature_level ? nullptr : command;
+}
+
+Status check_level(const Command& command, FeatureLevel level) {
+  if (!command.has(flag::added) || level >= cache_feature_level) return {};
+  return refuse("ERR '{}' needs feature level {}: upgrade all nodes", command.name, cache_feature_level);
+}
+
 std::string act_of(const Command& command, Arguments arguments, uint32_t database) {
   const auto number = [&](size_t place) {
     return place < arguments.size() ? to_integer(arguments[place]).value_or(-1) : -1;
   };
   if (command.name == "script") return arguments.size() > 1 && is_word(arguments[1], "flush") ? "SCRIPT FLUSH" : "";
+  if (command.name == "function") {
+    for (const std::string_view act : {"FUNCTION LOAD", "FUNCTION DELETE", "FUNCTION FLUSH", "FUNCTION RESTORE"})
+      if (arguments.size() > 1 && is_word(arguments[1], folded(act.substr(act.find(' ') + 1)))) return std::string(act);
+    return "";
+  }
   if (command.name == "swapdb") return fmt::format("SWAPDB {} {}", number(1), number(2));
   return command.name == "flushdb" ? fmt::format("FLUSHDB {}", database) : "FLUSHALL";
 }
@@ -72,7 +93,10 @@ Status execute(const Command& command, Arguments arguments, Caller& caller, Keys
   const size_t reply_start = reply.buffer().size();
   Call call(command, arguments, caller, keys, reply);
   Status done = admit(command, arguments, caller, keys);
+  keys.is_read = (command.flags & (flag::reads | flag::writes | flag::logged)) == flag::reads;
+  keys.is_use = !command.has(flag::peeks);
   if (done) done = command.run(call);
+  if (keys.changes.size() > keys.named_changes) events::name(command, arguments, keys);
   if (command.has(flag::audited)) note_act(command, arguments, done, caller);
   if (!done && done.error().code == ErrorCode::invalid_argument) {
     reply.buffer().resize(reply_start);

@@ -7,6 +7,7 @@
 
 #include "engine/base/assert.h"
 #include "services/keys/commands/calls.h"
+#include "services/keys/commands/committer.h"
 #include "services/keys/resp/request.h"
 #include "services/keys/resp/value.h"
 
@@ -44,8 +45,9 @@ struct TestDatabases {
 
   Status commit(Keyspace& keys) {
     ASSERT(keys.head.version != head.version || !keys.draft.has_changes());
-    head = Head::decode(keys.head.encode()).value();
-    return keys.draft.apply_to(map);
+    TRY_STATUS(Committer(map, head, [](BytesView) {}).commit_within_limit(keys));
+    head = Head::decode(head.encode()).value();
+    return {};
   }
 
   Outcome run(const Calls& calls, Stage::Mode mode = Stage::Mode::write) {

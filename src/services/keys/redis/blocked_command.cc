@@ -7,6 +7,8 @@ namespace asterism::keys {
 namespace {
 
 constexpr Duration ask_again_after = 100ms, ready_query_limit = 60s;
+/// A client that has not come for its element after this time is overtaken: its node may have died.
+constexpr Duration turn_limit = 1s;
 constexpr uint64_t timeout_ms_max = uint64_t{100} * 365 * 24 * 3600 * 1000;
 
 }  // namespace
@@ -19,7 +21,9 @@ BlockedCommand::BlockedCommand(Client& client, uint32_t group, const proto::Bloc
       writes_(writes),
       until_(block.timeout_ms() == 0 ? Instant::never()
                                      : client.active_at + std::min(block.timeout_ms(), timeout_ms_max) * 1ms),
-      place_(server_.lines, client.link.news) {
+      place_(server_.lines, client.link.news),
+      ticket_(block.ticket()),
+      ahead_(block.ahead()) {
   for (const Bytes& key : block.keys()) {
     subjects_.push_back(Keyspace::subject_of(client.database, key));
     if (block.has_line()) place_.join(group, subjects_.back(), block.line());
@@ -47,15 +51,28 @@ Calls BlockedCommand::retry() const {
   Calls calls = client_.begin_calls();
   calls.requests.push_back(block_.retry().empty() ? client_.link.requests().front() : block_.retry());
   calls.is_retry = true;
+  calls.waits_in_line = block_.ticket() != 0;
+  calls.ticket = block_.ticket();
+  calls.seen_ahead = ahead_;
+  calls.overtakes = overtakes_;
   return calls;
+}
+
+void BlockedCommand::overtake() {
+  is_ready_ = overtakes_ = true;
+  client_.link.news.wake_all();
 }
 
 Task<void> BlockedCommand::ask_until_ready() {
   co_await place_.turn();
   while (!is_ready_ && !ended_with_) {
-    const Instant until = server_.context.executor.now() + ready_query_limit;
-    const Result<bool> ready = co_await server_.groups.wait_until_ready(group_, retry(), subjects_, until);
-    is_ready_ = ready.value_or(false);
+    const Instant until = server_.context.executor.now() + (ahead_ != 0 ? turn_limit : ready_query_limit);
+    const auto ready = co_await server_.groups.wait_until_ready(group_, retry(), subjects_, until);
+    if (ready && *ready) {
+      is_ready_ |= (*ready)->is_ready;
+      ahead_ = (*ready)->ahead;
+    }
+    if (ready && !*ready && ahead_ != 0) overtake();
     if (ready) continue;
     // The client waits on while the group has no majority, or is being restored.
     if (ready.error().code == ErrorCode::timeout || ready.error().code == ErrorCode::unavailable)
@@ -68,19 +85,20 @@ Task<void> BlockedCommand::ask_until_ready() {
 
 Task<void> BlockedCommand::wait() {
   Executor& executor = server_.context.executor;
-  is_ready_ = false;
+  is_ready_ = overtakes_ = false;
   TaskGroup asking(executor);
   asking.spawn(ask_until_ready());
   Timer timeout(executor);
-  if (until_ != Instant::never()) timeout.arm(until_, [this] { unblock(false); });
+  // No command times out beside an element.
+  if (until_ != Instant::never()) timeout.arm(until_, [this] { ahead_ != 0 ? overtake() : void(unblock(false)); });
   while (!is_ready_ && !ended_with_ && !client_.link.has_ended()) {
     if (place_.precedences.empty()) {
       co_await client_.link.news.wait();
       continue;
     }
     std::vector<Precedence> given = std::exchange(place_.precedences, {});
-    const Result<bool> ready = co_await server_.groups.wait_until_ready(group_, retry(), subjects_, executor.now());
-    is_ready_ |= ready.value_or(false);
+    const auto ready = co_await server_.groups.wait_until_ready(group_, retry(), subjects_, executor.now());
+    is_ready_ |= ready && *ready && (*ready)->is_ready;
     if (is_ready_) std::ranges::move(given, std::back_inserter(place_.precedences));
   }
 }
@@ -101,17 +119,23 @@ void BlockedCommand::pass_precedences(const Outcome& outcome) {
 Task<std::optional<Bytes>> BlockedCommand::answer() {
   while (!ended_with_) {
     co_await wait();
-    if (client_.link.has_ended()) co_return std::nullopt;
-    if (ended_with_) break;
+    if (client_.link.has_ended()) ended_with_.reset();
+    if (client_.link.has_ended() || ended_with_) break;
     Result<OutcomePtr> outcome = co_await run_again();
     if (!outcome) {
       ended_with_ = fail(outcome.error());
       break;
     }
-    if ((*outcome)->block != nullptr) continue;  // another client was quicker
+    if ((*outcome)->block != nullptr) {  // another client was quicker
+      ahead_ = (*outcome)->block->ahead();
+      continue;
+    }
+    if ((*outcome)->failed == 0) ticket_ = 0;  // the command has left the lines
     pass_precedences(**outcome);
     ended_with_ = std::move((*outcome)->replies);
   }
+  if (ticket_ != 0) server_.groups.leave_lines(group_, ticket_);
+  if (!ended_with_) co_return std::nullopt;
   if (*ended_with_) co_return std::move(**ended_with_);
   Bytes refusal;
   resp::Reply(refusal, client_.protocol).error(ended_with_->error().message);

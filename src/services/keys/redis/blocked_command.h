@@ -20,6 +20,7 @@ class BlockedCommand {
  private:
   Calls retry() const;
   Task<void> ask_until_ready();
+  void overtake();
   Task<void> wait();
   Task<Result<OutcomePtr>> run_again();
   void pass_precedences(const Outcome& outcome);
@@ -32,7 +33,8 @@ class BlockedCommand {
   const Instant until_;
   std::vector<Bytes> subjects_{Bytes(Keyspace::any_subject)};
   Lines::Place place_;
-  bool is_ready_ = false;
+  uint64_t ticket_, ahead_;  // see commands/waiters.h; 0: none
+  bool is_ready_ = false, overtakes_ = false;
   std::optional<Result<Bytes>> ended_with_;
 };
 

@@ -27,6 +27,40 @@ TEST(RedisBlocking, OneElementGoesToOneOfTheClientsOfAllNodes) {
   }
 }
 
+TEST(RedisBlocking, ATokenThatIsPassedOnReachesTheClientThatHasWaitedLongest) {
+  Nodes nodes;
+  TestClient &near = nodes.open(nodes.primary()), &far = nodes.open(nodes.follower());
+  far.block("blpop token 0");
+  near.send({"rpush token t", "blpop token 0"});
+  EXPECT_EQ(far.next(), "[token t]");
+  EXPECT_EQ(near.next(), "1");
+  EXPECT_EQ(near.next(5s), "silence");
+}
+
+TEST(RedisBlocking, AClientOfADeadNodeIsOvertaken) {
+  Nodes nodes;
+  const uint32_t victim = nodes.follower();
+  for (const char* line : {"blpop patient 0", "blpop hasty 0"}) nodes.open(victim).block(line);
+  nodes.crash(victim);
+  TestClient& client = nodes.open(nodes.primary());
+  client.send({"rpush patient a", "blpop patient 0"});
+  EXPECT_EQ(client.next(), "1");
+  EXPECT_EQ(client.next(2s), "[patient a]");
+  EXPECT_EQ(client.pipeline({"rpush hasty b", "blpop hasty 0.1"}), "1, [hasty b]");
+}
+
+TEST(RedisBlocking, AClientThatHasTimedOutOrLeftDelaysNobody) {
+  Nodes nodes;
+  EXPECT_EQ(nodes.open(nodes.follower(1))("blpop list 0.1"), "nil");
+  TestClient& leaving = nodes.open(nodes.follower(2));
+  leaving.block("blpop list 0");
+  leaving.close();
+  TestClient& client = nodes.open(nodes.primary());
+  client.block("blpop list 0");
+  EXPECT_EQ(nodes.open(nodes.follower(1))("rpush list a"), "1");
+  EXPECT_EQ(client.next(300ms), "[list a]");
+}
+
 TEST(RedisBlocking, AWritersNextCommandRunsAfterTheClientsThatItHasWoken) {
   Nodes nodes;
   TestClient &mover = nodes.open(1), &popper = nodes.open(1), &writer = nodes.open(1);

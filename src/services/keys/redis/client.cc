@@ -1,5 +1,6 @@
 #include "services/keys/redis/client.h"
 
+#include "front/access/resource_pattern.h"
 #include "services/keys/commands/table.h"
 #include "services/keys/redis/blocked_command.h"
 #include "services/keys/redis/local_commands.h"
@@ -21,6 +22,14 @@ std::unexpected<Error> unknown_command(Arguments arguments) {
   return refuse("ERR unknown command '{}', with args beginning with: {}", arguments[0].substr(0, shown_bytes), shown);
 }
 
+/// Keyspace events tell the names of keys.
+bool may_see_events_of(const Principal& user, BytesView channel) {
+  constexpr size_t prefix_bytes = BytesView("__keyspace@").size();
+  if (!channel.starts_with("__keyspace@") && !channel.starts_with("__keyevent@")) return true;
+  const BytesView database = channel.substr(prefix_bytes, channel.find('_', prefix_bytes) - prefix_bytes);
+  return user.may(Permission::read, named_resource(database_resources, std::string(database)));
+}
+
 }  // namespace
 
 std::unexpected<Error> refusal_of(const Error& error, bool writes) {
@@ -38,11 +47,12 @@ Result<uint32_t> common_slot(std::span<const BytesView> keys) {
   return slot;
 }
 
-Client::Client(Server& of, std::unique_ptr<Stream> stream, bool on_cluster_port)
+Client::Client(Server& of, std::unique_ptr<Stream> stream, std::string_view port)
     : server(of),
       link(of, std::move(stream)),
-      id(++of.accepted),
-      is_cluster(on_cluster_port),
+      id(of.unique_id(++of.accepted)),
+      is_cluster(port == cluster_port),
+      is_sentinel(port == sentinel_port),
       connected_at(of.context.executor.now()),
       active_at(connected_at) {
   server.clients[id] = this;
@@ -51,10 +61,16 @@ Client::Client(Server& of, std::unique_ptr<Stream> stream, bool on_cluster_port)
 
 Client::~Client() {
   server.clients.erase(id);
-  for (size_t kind = 0; kind < subscriptions.size(); ++kind) {
+  server.tracking.stop(*this);
+  for (size_t kind = 0; kind < subscriptions.size() && !is_sentinel; ++kind) {
     const std::vector<Bytes> names(subscriptions[kind].begin(), subscriptions[kind].end());
     (void)server.subscribers.remove(id, static_cast<ChannelKind>(kind), names);
   }
+}
+
+Status Client::check_superuser(std::string_view what) const {
+  if (!user || user->rights().superuser) return {};
+  return refuse("NOPERM {} is for superusers", what);
 }
 
 size_t Client::subscription_count() const {
@@ -70,7 +86,8 @@ void Client::end_transaction() {
 }
 
 void Client::deliver(const proto::Message& message, std::optional<BytesView> pattern) {
-  if (user && !user->may(Permission::read, channel_resources)) return link.close();
+  if (user && !is_sentinel && !user->may(Permission::read, channel_resources)) return link.close();
+  if (user && !may_see_events_of(*user, message.channel())) return;
   resp::Reply out = reply();
   out.push(pattern ? 4 : 3);
   out.bulk(pattern ? "pmessage" : message.is_sharded() ? "smessage" : "message");
@@ -88,7 +105,9 @@ Calls Client::begin_calls() const {
 }
 
 Task<Result<OutcomePtr>> Client::run(uint32_t group, const Calls& calls, bool writes) {
-  const bool may_be_stale = reads_stale && !writes && calls.to_watch.empty() && calls.watched.empty();
+  // A stale value might be older than an invalidation that the client has got.
+  const bool may_be_stale = reads_stale && !writes && !tracking && calls.to_watch.empty() && calls.watched.empty();
+  if (tracking && !calls.is_retry) server.tracking.note_reads(*this, calls);
   OutcomePtr outcome;
   if (may_be_stale && server.replicas.for_stale_read(group) != nullptr)
     outcome = co_await server.groups.read_replica(group, calls);
@@ -133,11 +152,26 @@ Task<Result<uint32_t>> Client::find_group(uint32_t slot) {
   co_return refuse("MOVED {} {}:{}", slot, address.host, address.port);
 }
 
-void Client::answered(size_t requests, size_t failed, std::optional<Instant> since) {
+void Client::answer_with_error(BytesView text, size_t requests) {
+  Bytes replies;
+  for (size_t i = 0; i < requests; ++i) resp::Reply(replies, protocol).error(text);
+  answer(replies, requests, requests, active_at);
+}
+
+void Client::answer(BytesView replies, size_t requests, size_t failed, std::optional<Instant> since) {
+  // What confirms a subscription is a push, and no reply.
+  if ((!is_muted && skipped_replies == 0) || (failed == 0 && last_command.ends_with("subscribe")))
+    link.output() += replies;
+  if (skipped_replies > 0 && requests > 0) --skipped_replies;
+  if (tracking) server.tracking.send_held(*this);
   const auto took = since ? std::optional(server.context.executor.now() - *since) : std::nullopt;
   for (size_t i = 0; i < requests; ++i) server.context.traffic.count(took, i < failed);
   server.context.executor.meter().note_request(last_command, took.value_or(0s));
   server.commands += requests;
+  server.error_replies += failed;
+  const auto known = std::min(std::ssize(commands_), static_cast<ptrdiff_t>(requests));
+  server.activity.note(*this, {commands_.begin(), commands_.begin() + known}, took);
+  commands_.erase(commands_.begin(), commands_.begin() + known);
   link.pop(requests);
   link.flush();
 }
@@ -147,17 +181,26 @@ Task<void> Client::serve() {
     if (const auto served = std::exchange(others_served_, nullptr)) (void)co_await served->receive();
     active_at = server.context.executor.now();
     resp::unpack(link.requests().front(), arguments_);
+    commands_.clear();
     const Status taken = co_await take_first();
     if (taken) continue;
-    reply().error(taken.error().code == ErrorCode::invalid_argument ? taken.error().message
-                                                                    : "ERR " + taken.error().message);
-    answered(1, 1, active_at);
+    const bool has_code = taken.error().code == ErrorCode::invalid_argument;
+    answer_with_error(has_code ? taken.error().message : "ERR " + taken.error().message, 1);
   }
   co_await link.finish();
 }
 
+/// The first request's command, and the same as a local one if it is that. Null: this port has none.
+const Command* Client::find_on_port(const local::LocalCommand*& local) const {
+  local = local::find(arguments_[0]);
+  if (local == nullptr) return is_sentinel ? nullptr : find_command(arguments_[0]);
+  const bool is_here = is_sentinel ? local->command.has(local::on_sentinel) : local->command.name != "sentinel";
+  return is_here ? &local->command : nullptr;
+}
+
 Status Client::check_state(const Command& command) const {
   TRY_STATUS(command.check_arity(arguments_));
+  if (command.has(flag::added)) TRY_STATUS(check_level(command, server.level()));
   if (!is_logged_in() && !command.has(local::before_login)) return refuse("NOAUTH Authentication required.");
   if (protocol == resp::Protocol::resp2 && subscription_count() > 0 && !command.has(local::while_subscribed))
     return refuse(
@@ -176,9 +219,10 @@ Task<Status> Client::take_first() {
     link.close();
     co_return Status();
   }
-  const local::LocalCommand* local = local::find(arguments_[0]);
-  const Command* command = local != nullptr ? &local->command : find_command(arguments_[0]);
+  const local::LocalCommand* local = nullptr;
+  const Command* command = find_on_port(local);
   Status admitted = command == nullptr ? Status(unknown_command(arguments_)) : check_state(*command);
+  if (admitted) commands_.push_back(command);
   if (admitted && transaction && !command->has(local::is_not_queued)) {
     admitted = enqueue(*command, arguments_);
     if (admitted) co_return admitted;
@@ -204,8 +248,7 @@ Task<Status> Client::take_first() {
   Bytes bytes;
   local::Request request(*this, arguments_, bytes);
   CO_TRY_STATUS(co_await (local != nullptr ? local->run(request) : local::run_in_all_slots(request, *command)));
-  link.output() += bytes;
-  answered(1, bytes.starts_with('-'), command->has(flag::blocks) ? std::nullopt : std::optional(active_at));
+  answer(bytes, 1, bytes.starts_with('-'), command->has(flag::blocks) ? std::nullopt : std::optional(active_at));
   co_return Status();
 }
 
@@ -216,7 +259,8 @@ Status Client::enqueue(const Command& command, Arguments arguments) {
     TRY(const uint32_t slot, common_slot(keys));
     if (transaction_slot.value_or(slot) != slot) return refuse("CROSSSLOT Keys in request don't hash to the same slot");
     transaction_slot = slot;
-  } else if (is_cluster && command.has(flag::reads | flag::writes) && command.keys.counted_at == 0) {
+  } else if (is_cluster && (command.has(flag::reads | flag::writes) || command.name == "function") &&
+             command.keys.counted_at == 0) {
     return refuse("ERR in cluster mode '{}' concerns many slots, and is not allowed inside a transaction",
                   command.name);
   }
@@ -227,16 +271,19 @@ Status Client::enqueue(const Command& command, Arguments arguments) {
   transaction->requests.push_back(request);
   transaction->writes |= logged != nullptr && goes_through_log(*logged);
   link.set_other_bytes(transaction->bytes + transaction->requests.size() * sizeof(Bytes));
-  reply().status("QUEUED");
-  answered(1, 0, active_at);
+  answer("+QUEUED\r\n", 1, 0, active_at);
   return {};
 }
 
 /// Whether a request behind the first can run in the same entry or question.
-bool Client::joins_batch(BytesView request, uint32_t group, bool& writes) {
+bool Client::joins_batch(BytesView request, uint32_t group, uint32_t& flags) {
   resp::unpack(request, arguments_);
   const Command* command = find_command(arguments_[0]);
   if (command == nullptr || command->name == "cluster" || !command->check_arity(arguments_)) return false;
+  if (command->has(flag::added) && !check_level(*command, server.level())) return false;
+  // OBJECT may ask for what only the leader knows, so it joins no write.
+  const bool has_object = command->name == "object" || commands_.front()->name == "object";
+  if (has_object && command != commands_.front()) return false;
   if (is_cluster && command->name == "spublish") return false;
   if (is_cluster) {
     const std::vector<BytesView> keys = command->keys_in(arguments_);
@@ -244,30 +291,30 @@ bool Client::joins_batch(BytesView request, uint32_t group, bool& writes) {
     if (!slot || group_of_slot(*slot) != group) return false;
   }
   if (user && !server.limits.take(user->role(), active_at)) return false;
-  writes |= goes_through_log(*command);
+  flags |= command->flags;
+  commands_.push_back(command);
   return true;
 }
 
 Task<Status> Client::run_batch(uint32_t group, const Command& first) {
   Calls calls = begin_calls();
-  bool writes = goes_through_log(first);
+  uint32_t flags = first.flags;
   size_t bytes = 0;
   for (const Bytes& request : link.requests()) {
     const bool is_full = bytes + request.size() > batch_bytes_wanted || calls.requests.size() == batch_requests_max;
-    if (bytes > 0 && (is_full || !joins_batch(request, group, writes))) break;
+    if (bytes > 0 && (is_full || skipped_replies > 0 || !joins_batch(request, group, flags))) break;
     calls.requests.push_back(request);
     bytes += request.size();
   }
+  const bool writes = (flags & (flag::writes | flag::logged)) != 0;
+  calls.waits_in_line = writes && (flags & flag::blocks) != 0;
   const Result<OutcomePtr> ran = co_await run(group, calls, writes);
   if (!ran) {
-    const size_t count = calls.requests.size();
-    for (size_t i = 0; i < count; ++i) reply().error(ran.error().message);
-    answered(count, count, active_at);
+    answer_with_error(ran.error().message, calls.requests.size());
     co_return Status();
   }
   const Outcome& outcome = **ran;
-  link.output() += outcome.replies;
-  answered(outcome.answered, outcome.failed, active_at);
+  answer(outcome.replies, outcome.answered, outcome.failed, active_at);
   if (outcome.block != nullptr) co_await answer_blocked(group, *outcome.block);
   // Reads on the leader wait for nothing.
   if (!writes && !link.requests().empty()) co_await yield_now();
@@ -277,11 +324,10 @@ Task<Status> Client::run_batch(uint32_t group, const Command& first) {
 Task<void> Client::answer_blocked(uint32_t group, const proto::Block& block) {
   resp::unpack(link.requests().front(), arguments_);
   BlockedCommand command(*this, group, block, goes_through_log(*find_command(arguments_[0])));
-  const std::optional<Bytes> answer = co_await command.answer();
+  const std::optional<Bytes> replies = co_await command.answer();
   // What a client has sent behind a blocked command must not run once it has left.
-  if (!answer) co_return link.close();
-  link.output() += *answer;
-  answered(1, answer->starts_with('-'), std::nullopt);
+  if (!replies) co_return link.close();
+  answer(*replies, 1, replies->starts_with('-'), std::nullopt);
 }
 
 }  // namespace asterism::keys

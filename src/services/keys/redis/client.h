@@ -8,6 +8,9 @@
 namespace asterism::keys {
 
 class BlockedCommand;
+namespace local {
+struct LocalCommand;
+}
 
 /// Used by one core. The server must outlive it.
 class Client final : public Subscriber {
@@ -22,7 +25,7 @@ class Client final : public Subscriber {
     bool writes = false, has_error = false;
   };
 
-  Client(Server& of, std::unique_ptr<Stream> stream, bool on_cluster_port);
+  Client(Server& of, std::unique_ptr<Stream> stream, std::string_view port);
   ~Client();
 
   /// Until the connection ends.
@@ -30,6 +33,11 @@ class Client final : public Subscriber {
 
   resp::Reply reply() { return {link.output(), protocol}; }
   bool is_logged_in() const { return server.context.logins == nullptr || (user && user->rights().login); }
+  std::string user_name() const { return user ? user->role() : "default"; }
+  /// Errors: invalid_argument (NOPERM).
+  Status check_superuser(std::string_view what) const;
+  /// As INFO and HELLO tell it.
+  const char* mode() const { return is_sentinel ? "sentinel" : is_cluster ? "cluster" : "standalone"; }
   size_t subscription_count() const;
   /// With its database, protocol and rights.
   Calls begin_calls() const;
@@ -49,7 +57,7 @@ class Client final : public Subscriber {
   Server& server;
   Link link;
   const uint64_t id;
-  const bool is_cluster;
+  const bool is_cluster, is_sentinel;
   const Instant connected_at;
   Instant active_at;
   std::string_view last_command = "NULL";
@@ -59,6 +67,11 @@ class Client final : public Subscriber {
   uint32_t database = 0;
   bool reads_stale = false;  // after READONLY
   bool is_closing = false;   // after its reply
+  /// CLIENT REPLY.
+  bool is_muted = false;
+  uint32_t skipped_replies = 0;
+  bool wants_only_snapshot = false;  // REPLCONF
+  std::optional<TrackingOptions> tracking;
 
   std::optional<Transaction> transaction;
   std::vector<proto::Watched> watched;
@@ -76,15 +89,18 @@ class Client final : public Subscriber {
 
  private:
   Task<Status> take_first();
+  const Command* find_on_port(const local::LocalCommand*& local) const;
   Status check_state(const Command& command) const;
   Status enqueue(const Command& command, Arguments arguments);
   Task<Status> run_batch(uint32_t group, const Command& first);
-  bool joins_batch(BytesView request, uint32_t group, bool& writes);
+  bool joins_batch(BytesView request, uint32_t group, uint32_t& flags);
   Task<void> answer_blocked(uint32_t group, const proto::Block& block);
-  void answered(size_t requests, size_t failed, std::optional<Instant> since);
+  void answer_with_error(BytesView text, size_t requests);
+  void answer(BytesView replies, size_t requests, size_t failed, std::optional<Instant> since);
 
   std::unique_ptr<OneShot<void>> others_served_;  // see Precedence
   std::vector<BytesView> arguments_;              // of the first request
+  std::vector<const Command*> commands_;          // of the requests that run
 };
 
 /// The error reply for an error of KeyGroups.

@@ -1,6 +1,7 @@
 // CLUSTER, and the commands that concern all slots of a node. To a client each node is a master, with the slots of the
 // groups that it leads.
 #include "engine/base/ascii.h"
+#include "services/keys/commands/table.h"
 #include "services/keys/redis/local_commands.h"
 #include "services/keys/redis/scan_step.h"
 #include "services/keys/resp/value.h"
@@ -29,10 +30,6 @@ struct Master {
   std::vector<std::pair<uint32_t, uint32_t>> ranges{};  // first and last slot
 };
 
-std::string id_of(const NodeInfo& node) {
-  return fmt::format("{:0>40}", to_hex(node.host_id) + fmt::format("{:08x}", node.id.value));
-}
-
 /// All nodes that have the port, with slots or without.
 std::vector<Master> masters_of(const Server& server) {
   const Member& member = server.context.member;
@@ -42,7 +39,7 @@ std::vector<Master> masters_of(const Server& server) {
   std::vector<Master> masters;
   for (const auto& [id, node] : member.cluster.nodes())
     if (node.port(cluster_port) != 0)
-      masters.push_back({.id = id_of(node),
+      masters.push_back({.id = run_id_of(node),
                          .address = node.client_address(cluster_port),
                          .is_self = id == server.context.self,
                          .is_up = member.liveness.up(id),
@@ -202,7 +199,7 @@ Task<Status> read_own_groups(Request& request, std::string_view name) {
   co_return Status();
 }
 
-/// FLUSHALL, FLUSHDB and SCRIPT. A script exists if all groups have it.
+/// FLUSHALL, FLUSHDB, SCRIPT and FUNCTION. A script exists if all groups have it.
 Task<Status> write_all_groups(Request& request) {
   std::vector<bool> exists;
   resp::Value value;
@@ -249,7 +246,8 @@ Task<Status> run_in_all_slots(Request& request, const Command& command) {
   if (name == "scan") co_return co_await sharding::scan(request);
   if (name == "dbsize" || name == "keys" || name == "randomkey")
     co_return co_await sharding::read_own_groups(request, name);
-  if (name == "flushall" || name == "flushdb" || name == "script")
+  const bool changes_functions = name == "function" && !act_of(command, request.arguments, 0).empty();
+  if (name == "flushall" || name == "flushdb" || name == "script" || changes_functions)
     co_return co_await sharding::write_all_groups(request);
   // A script without keys, or arguments that are wrong.
   co_return co_await sharding::pass_to(request, group_of_slot(0), writes);

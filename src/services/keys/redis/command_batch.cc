@@ -55,6 +55,7 @@ Task<Status> CommandBatch::admit(const Words& words, resp::Value& reply) {
   const Command* command = find_command(name);
   if (command == nullptr) co_return refuse("ERR unknown command '{}'", name.substr(0, unknown_name_bytes_shown));
   CO_TRY_STATUS(command->check_arity(arguments));
+  CO_TRY_STATUS(check_level(*command, server_.level()));
   if (user_ && !server_.limits.take(user_->role(), server_.context.executor.now()))
     co_return refuse("ERR user '{}' has made more requests than its requests_per_second", user_->role());
 
@@ -64,8 +65,11 @@ Task<Status> CommandBatch::admit(const Words& words, resp::Value& reply) {
     co_return Status();
   }
   CO_TRY(const uint32_t group, group_for(*command, arguments));
-  queued_[group].push_back(
-      {.request = resp::pack(arguments), .writes = command->has(flag::writes | flag::logged), .reply = &reply});
+  // Each shard has all functions.
+  const uint32_t last = is_cluster_ && command->name == "function" ? slot_groups : group;
+  for (uint32_t each = group; each <= last; ++each)
+    queued_[each].push_back(
+        {.request = resp::pack(arguments), .writes = command->has(flag::writes | flag::logged), .reply = &reply});
   co_return Status();
 }
 

@@ -14,6 +14,8 @@ constexpr size_t question_bytes_wanted = 512 << 10, question_reads_max = 256;
 
 Task<Result<OutcomePtr>> receive(OneShot<OutcomePtr>& outcome) { co_return co_await outcome.receive(); }
 
+Task<void> without_outcome(Task<Result<Bytes>> proposal) { (void)co_await std::move(proposal); }
+
 Result<OutcomePtr> decode_outcome(BytesView bytes) {
   auto outcome = std::make_unique<Outcome>();
   TRY_STATUS(outcome->decode(bytes));
@@ -32,7 +34,12 @@ KeyGroups::KeyGroups(const ServiceContext& context)
             .rpc_method = groups_rpc,
             .level = keys_feature_level},
            [this](const GroupMachine::Context& of) {
-             return std::make_shared<Machine>(of, context_.clock, room_, cache_);
+             return std::make_shared<Machine>(
+                 of, Machine::Shared{.clock = context_.clock,
+                                     .room = room_,
+                                     .cache = cache_,
+                                     .uses_bytes = context_.memory_bytes,
+                                     .on_nearly_full = [this](uint32_t group) { begin_evicting(group); }});
            }),
       tasks_(context.executor) {}
 
@@ -108,12 +115,65 @@ Task<Status> KeyGroups::ask(uint32_t group, std::vector<Read>& reads, Bytes ques
   co_return Status();
 }
 
-Task<Result<bool>> KeyGroups::wait_until_ready(uint32_t group, const Calls& calls, std::vector<Bytes> subjects,
-                                               Instant until) {
+Task<Result<std::optional<KeyGroups::Readiness>>> KeyGroups::wait_until_ready(uint32_t group, const Calls& calls,
+                                                                              std::vector<Bytes> subjects,
+                                                                              Instant until) {
   Bytes question;
   calls.append_to(question, proto::Question::kIsReadyFieldNumber);
   CO_TRY(const auto answer, co_await set_.wait(group, std::move(question), std::move(subjects), until));
-  co_return answer.has_value();
+  if (!answer) co_return std::nullopt;
+  co_return Readiness{.is_ready = answer->empty(), .ahead = ByteReader(*answer).varint()};
+}
+
+void KeyGroups::leave_lines(uint32_t group, uint64_t ticket) {
+  proto::Entry entry;
+  entry.set_leave(ticket);
+  // If that fails, other clients overtake the ticket.
+  tasks_.spawn(without_outcome(propose(group, entry)));
+}
+
+void KeyGroups::begin_evicting(uint32_t group) {
+  if (!is_stopped_ && set_.is_leader(group) && !std::exchange(is_evicting_[group], true)) tasks_.spawn(evict(group));
+}
+
+Task<void> KeyGroups::evict(uint32_t group) {
+  proto::Question question;
+  question.set_victims(true);
+  for (co_await yield_now(); set_.is_leader(group);) {
+    const Result<std::optional<Bytes>> victims = co_await set_.query(group, question.SerializeAsString(), deadline());
+    proto::Entry entry;
+    if (!victims || !*victims || (*victims)->empty() || !entry.mutable_evict()->ParseFromString(**victims)) break;
+    if (!co_await propose(group, entry)) break;
+  }
+  is_evicting_[group] = false;
+}
+
+Task<Result<KeyGroups::Statistics>> KeyGroups::statistics(uint32_t group) {
+  constexpr Duration limit = 1s;
+  // Another node may have just created it.
+  if (info(group) == nullptr) (void)co_await context_.member.metadata.barrier(context_.executor.now() + limit / 16);
+  Statistics statistics;
+  if (info(group) == nullptr) co_return statistics;
+  const Instant until = context_.executor.now() + limit;
+  if (context_.member.cluster.level() < cache_feature_level) {
+    CO_TRY(statistics.head, co_await head(group, until));
+    co_return statistics;
+  }
+  proto::Question question;
+  question.set_statistics(true);
+  CO_TRY(const std::optional<Bytes> bytes, co_await set_.query(group, question.SerializeAsString(), until));
+  proto::Statistics told;
+  if (!told.ParseFromString(bytes.value_or(""))) co_return fail(ErrorCode::corrupt, "an answer is malformed");
+  CO_TRY(statistics.head, Head::decode(told.head()));
+  statistics.used_bytes = told.used_bytes();
+  statistics.counts = {
+      .hits = told.hits(), .misses = told.misses(), .expired = told.expired(), .evicted = told.evicted()};
+  co_return statistics;
+}
+
+void KeyGroups::reset_counts() {
+  for (const uint32_t group : set_.existing())
+    if (const auto machine = set_.machine(group)) static_cast<Machine&>(*machine).reset_counts();
 }
 
 Task<Result<Head>> KeyGroups::head(uint32_t group, Instant until) {

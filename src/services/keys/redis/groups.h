@@ -25,10 +25,26 @@ class KeyGroups {
   Task<Result<OutcomePtr>> write(uint32_t group, const Calls& calls);
   /// A linearizable read. Reads that the leader cannot run at once wait, and share the next question.
   Task<Result<OutcomePtr>> read(uint32_t group, const Calls& calls);
-  /// Whether the command that has blocked would now go on; false at the deadline.
-  Task<Result<bool>> wait_until_ready(uint32_t group, const Calls& calls, std::vector<Bytes> subjects, Instant until);
+  struct Readiness {
+    bool is_ready = false;
+    uint64_t ahead = 0;  // see Block.ahead
+  };
+  /// Until the command that has blocked would go on, or another client than Calls::seen_ahead is ahead of it. None at
+  /// the deadline.
+  Task<Result<std::optional<Readiness>>> wait_until_ready(uint32_t group, const Calls& calls,
+                                                          std::vector<Bytes> subjects, Instant until);
+  /// Gives up a place in the group's lines, before this node's later commands.
+  void leave_lines(uint32_t group, uint64_t ticket);
   /// Creates the group unless it exists.
   Task<Result<Head>> head(uint32_t group, Instant until);
+  struct Statistics {
+    Head head{};
+    uint64_t used_bytes = 0;
+    KeyCounts counts{};
+  };
+  /// Within a second or two. It creates no group.
+  Task<Result<Statistics>> statistics(uint32_t group);
+  void reset_counts();
 
   /// Null before the group's first use.
   const GroupInfo* info(uint32_t group) const;
@@ -42,6 +58,7 @@ class KeyGroups {
 
   GroupSet& set() { return set_; }
   void stop() {
+    is_stopped_ = true;
     tasks_.cancel();
     room_.stop();
   }
@@ -61,12 +78,16 @@ class KeyGroups {
   Task<Result<OutcomePtr>> read_by_question(uint32_t group, const Calls& calls, Instant until);
   Task<void> ask_all(uint32_t group);
   Task<Status> ask(uint32_t group, std::vector<Read>& reads, Bytes question);
+  void begin_evicting(uint32_t group);
+  Task<void> evict(uint32_t group);
 
   const ServiceContext& context_;
   DiskRoom room_{context_.member};
   RecordCache cache_;
   GroupSet set_;
   std::array<Reads, 1 + slot_groups> reads_;
+  std::array<bool, 1 + slot_groups> is_evicting_{};
+  bool is_stopped_ = false;
   TaskGroup tasks_;
 };
 

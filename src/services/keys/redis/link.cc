@@ -140,6 +140,16 @@ void Link::flush() {
   if (pipeline_.backlog() > small_bytes && !std::exchange(follows_backlog_, true)) tasks_.spawn(follow_backlog());
 }
 
+Task<Status> Link::await_small_backlog() {
+  while (pipeline_.backlog() > read_ahead_bytes && !pipeline_.closed()) co_await pipeline_.progress();
+  co_return pipeline_.closed() ? Status(fail(ErrorCode::closed, "the client has left")) : Status();
+}
+
+Task<Status> Link::drain() {
+  flush();
+  co_return co_await with_timeout(backlog_time_max, await_small_backlog());
+}
+
 Task<void> Link::follow_backlog() {
   for (; pipeline_.backlog() > 0 && !pipeline_.closed(); account()) co_await pipeline_.progress();
   account();

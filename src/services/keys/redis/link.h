@@ -26,6 +26,8 @@ class Link {
   Bytes& output() { return pipeline_.output(); }
   /// Sends the output.
   void flush();
+  /// The same, and waits until the client has taken most of it. Errors: closed; timeout, after a minute.
+  Task<Status> drain();
   /// For messages, which cannot wait: the connection ends if its client does not take them.
   void flush_or_drop();
   /// What the client holds beside its requests, such as an open transaction.
@@ -54,6 +56,7 @@ class Link {
   Task<void> follow_backlog();
   Task<Status> await_drained();
   Task<Status> send_rest();
+  Task<Status> await_small_backlog();
   void account();
 
   Server& server_;

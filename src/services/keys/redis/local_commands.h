@@ -6,9 +6,11 @@
 namespace asterism::keys::local {
 
 // Further flags of Command.
-inline constexpr uint32_t before_login = 1 << 8, while_subscribed = 1 << 9;
+inline constexpr uint32_t before_login = 1 << 16, while_subscribed = 1 << 17;
 /// After MULTI a command runs at once, or is refused. The others run at EXEC, before those of the group.
-inline constexpr uint32_t is_not_queued = 1 << 10, no_transaction = 1 << 11;
+inline constexpr uint32_t is_not_queued = 1 << 18, no_transaction = 1 << 19;
+/// Sentinel's port has only these commands.
+inline constexpr uint32_t on_sentinel = 1 << 20;
 
 struct Request : ArgumentReader {
   /// The reply goes to `out`, which is dropped after an error.
@@ -40,10 +42,16 @@ Task<Status> at_once(Request& request) {
 using LocalCommands = std::span<const LocalCommand>;
 
 // One for each file *_commands.cc.
+LocalCommands activity_commands();
+LocalCommands client_commands();
 LocalCommands cluster_commands();
+LocalCommands config_commands();
 LocalCommands connection_commands();
+LocalCommands info_commands();
+LocalCommands sentinel_commands();
 LocalCommands server_commands();
 LocalCommands subscriber_commands();
+LocalCommands sync_commands();
 LocalCommands transaction_commands();
 
 const std::map<std::string_view, const LocalCommand*>& all();
@@ -56,6 +64,8 @@ std::vector<uint32_t> own_slot_groups(const Server& server);
 Task<Status> run_in_all_slots(Request& request, const Command& command);
 /// PUBSUB on the cluster's port, whose clients add up the answers of all nodes.
 Status tell_own_subscribers(Request& request);
+/// A name of a client or of its library. Errors: invalid_argument.
+Status set_label(std::string& label, BytesView text);
 /// Ends all its subscriptions without a reply.
 Task<Status> unsubscribe_all(Client& client);
 

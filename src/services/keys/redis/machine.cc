@@ -3,6 +3,7 @@
 #include "engine/base/proto_fields.h"
 #include "engine/base/work.h"
 #include "services/keys/commands/channels.h"
+#include "services/keys/commands/waiters.h"
 #include "services/keys/defects.h"
 #include "services/keys/store/layout.h"
 
@@ -21,6 +22,23 @@ Bytes holder_timer(uint64_t holder) { return layout::of('o', {holder}); }
 
 }  // namespace
 
+Settings configured(Settings settings, const proto::Configure& change) {
+  if (change.has_bytes_max()) settings.bytes_max = change.bytes_max();
+  if (change.has_policy())
+    settings.policy = static_cast<EvictionPolicy>(change.policy() % eviction_policy_names.size());
+  if (change.has_events()) settings.events = change.events();
+  return settings;
+}
+
+Machine::Machine(const Context& context, const Shared& shared)
+    : GroupMachine(context),
+      shared_(shared),
+      defects_(context.defects),
+      records_(map(), shared.cache),
+      uses_(shared.uses_bytes / (context.number == standalone_group ? 1 : slot_groups)) {
+  committer_.uses = &uses_;
+}
+
 Status Machine::load() {
   records_.forget();
   has_unsaved_head_ = false;
@@ -38,17 +56,21 @@ Status Machine::check_whole() const {
 }
 
 Status Machine::commit(Keyspace& keys) {
-  if (keys.head.version == head_.version) return {};
-  TRY_STATUS(keys.draft.apply_to(records_));
-  head_ = keys.head;
-  has_unsaved_head_ = true;
-  for (const Bytes& subject : keys.subjects) notify(subject);
-  return {};
+  has_unsaved_head_ |= keys.head.version != head_.version;
+  return committer_.commit(keys);
+}
+
+Status Machine::end_entry() {
+  const Settings& settings = head_.settings;
+  if (settings.bytes_max != 0 && head_.stored_bytes > eviction::high_bytes(settings) &&
+      eviction::evictable_keys(head_) > 0)
+    shared_.on_nearly_full(number());
+  return save_head();
 }
 
 Status Machine::save_head() {
   if (!std::exchange(has_unsaved_head_, false)) return {};
-  room_.note_change();
+  shared_.room.note_change();
   return records_.write(layout::head(), head_.encode());
 }
 
@@ -84,25 +106,34 @@ Result<Bytes> Machine::take(BytesView command) {
 
 Result<Bytes> Machine::take_calls(BytesView bytes) {
   TRY(const Calls calls, Calls::in(bytes));
-  hot_keys_.note(calls, clock_.now());
+  hot_keys_.note(calls, shared_.clock.now());
   const Stage stage{.map = records_,
                     .head = head_,
                     .now_ms = entry_ms(),
                     .group = number(),
                     .mode = Stage::Mode::write,
-                    .commit = [this](Keyspace& keys) { return commit(keys); },
+                    .commit = [this](Keyspace& keys) { return committer_.commit_within_limit(keys); },
                     .level = level(),
                     .on_costly =
                         [this] {
                           if (level() >= long_commands_feature_level) end_batch();
-                        }};
+                        },
+                    .counts = &committer_.counts,
+                    .uses = &uses_};
+  const uint64_t version = head_.version;
   Outcome outcome;
   run_calls(stage, calls, outcome);
+  has_unsaved_head_ |= head_.version != version;
   return outcome.encode();
 }
 
 Result<Bytes> Machine::take_other(const proto::Entry& entry) {
   if (entry.has_subscribe()) return take_subscribe(entry.subscribe());
+  if (entry.has_evict()) {
+    has_unsaved_head_ = true;
+    TRY_STATUS(committer_.evict(entry.evict(), entry_ms()));
+    return Bytes();
+  }
   Keyspace keys(records_, head_, entry_ms());
   if (entry.has_tidy()) {
     TRY_STATUS(keys.tidy(level() >= long_commands_feature_level));
@@ -110,6 +141,10 @@ Result<Bytes> Machine::take_other(const proto::Entry& entry) {
     TRY_STATUS(channels::drop_holder(keys, entry.drop_holder()));
     TRY_STATUS(cancel_timer(holder_timer(entry.drop_holder())));
     notify(channels::subject);
+  } else if (entry.has_configure()) {
+    TRY_STATUS(keys.configure(configured(head_.settings, entry.configure())));
+  } else if (entry.has_leave()) {
+    TRY_STATUS(waiters::leave(keys, entry.leave()));
   } else {
     return fail(ErrorCode::unsupported, "an entry of an unknown kind");
   }
@@ -163,6 +198,7 @@ Result<Bytes> Machine::take_restore(const proto::Restore& restore) {
   // The subscribers of that time are gone.
   Keyspace keys(records_, head_, entry_ms());
   TRY_STATUS(keys.flush(channels_database));
+  keys.head.settings.is_tracked = false;
   TRY_STATUS(commit(keys));
   has_unsaved_head_ = true;
   TRY_STATUS(schedule_tidying());
@@ -172,13 +208,15 @@ Result<Bytes> Machine::take_restore(const proto::Restore& restore) {
 }
 
 OutcomePtr Machine::read(const Calls& calls, Stage::Mode mode, std::function<void()> on_costly) const {
-  if (mode == Stage::Mode::read) hot_keys_.note(calls, clock_.now());
+  if (mode == Stage::Mode::read) hot_keys_.note(calls, shared_.clock.now());
   const Stage stage{.map = records_,
                     .head = head_,
                     .now_ms = clock_ms(),
                     .group = number(),
                     .mode = mode,
-                    .on_costly = std::move(on_costly)};
+                    .on_costly = std::move(on_costly),
+                    .counts = mode == Stage::Mode::read ? &committer_.counts : nullptr,
+                    .uses = &uses_};
   auto outcome = std::make_unique<Outcome>();
   run_calls(stage, calls, *outcome);
   return outcome;
@@ -198,6 +236,30 @@ Result<Bytes> Machine::answer_reads(BytesView reads) const {
   return answer;
 }
 
+Result<std::optional<Bytes>> Machine::answer_is_ready(BytesView bytes) const {
+  TRY(const Calls calls, Calls::in(bytes));
+  const OutcomePtr outcome = read(calls, Stage::Mode::trial);
+  Bytes ahead;
+  if (outcome->block == nullptr) return ahead;
+  if (outcome->block->ahead() == calls.seen_ahead) return std::nullopt;
+  ByteWriter(ahead).varint(outcome->block->ahead());
+  return ahead;
+}
+
+Result<Bytes> Machine::answer_statistics() const {
+  Keyspace keys(records_, head_, clock_ms());
+  TRY(const uint64_t used_bytes, eviction::used_bytes(keys));
+  const KeyCounts& counts = committer_.counts;
+  proto::Statistics statistics;
+  statistics.set_head(head_.encode());
+  statistics.set_used_bytes(used_bytes);
+  statistics.set_hits(counts.hits);
+  statistics.set_misses(counts.misses);
+  statistics.set_expired(counts.expired);
+  statistics.set_evicted(counts.evicted);
+  return statistics.SerializeAsString();
+}
+
 Result<std::optional<Bytes>> Machine::answer(BytesView bytes) const {
   TRY_STATUS(check_whole());
   ProtoReader kind(bytes);
@@ -205,10 +267,8 @@ Result<std::optional<Bytes>> Machine::answer(BytesView bytes) const {
   switch (kind.number()) {
     case proto::Question::kReads:
       return answer_reads(kind.bytes());
-    case proto::Question::kIsReady: {
-      TRY(const Calls calls, Calls::in(kind.bytes()));
-      return read(calls, Stage::Mode::trial)->block != nullptr ? std::nullopt : std::optional(Bytes());
-    }
+    case proto::Question::kIsReady:
+      return answer_is_ready(kind.bytes());
     case proto::Question::kMessages: {
       proto::MessagesAfter wanted;
       TRY_STATUS(parse(kind.bytes(), wanted));
@@ -218,6 +278,14 @@ Result<std::optional<Bytes>> Machine::answer(BytesView bytes) const {
     }
     case proto::Question::kHead:
       return head_.encode();
+    case proto::Question::kStatistics:
+      return answer_statistics();
+    case proto::Question::kVictims: {
+      Keyspace keys(records_, head_, clock_ms());
+      if (head_.settings.bytes_max == 0) return Bytes();
+      TRY(const proto::Victims victims, eviction::choose_ahead(keys, hand_, uses_));
+      return victims.SerializeAsString();
+    }
     default:
       return fail(ErrorCode::unsupported, "a question of an unknown kind");
   }

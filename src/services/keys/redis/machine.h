@@ -5,6 +5,8 @@
 #include "front/groups/disk_room.h"
 #include "front/groups/group_machine.h"
 #include "services/keys/commands/calls.h"
+#include "services/keys/commands/committer.h"
+#include "services/keys/commands/eviction.h"
 #include "services/keys/redis/hot_keys.h"
 #include "services/keys/store/record_cache.h"
 
@@ -13,18 +15,31 @@ namespace asterism::keys {
 /// An outcome passes many coroutines, each of which would move all its fields.
 using OutcomePtr = std::unique_ptr<Outcome>;
 
+/// The settings after the change.
+Settings configured(Settings settings, const proto::Configure& change);
+
 class Machine final : public GroupMachine {
  public:
   /// A holder of subscriptions is dropped when it has not renewed them for so long.
   static constexpr Duration holder_lease = 10s;
 
-  /// The clock is that of reads. The arguments must outlive it.
-  Machine(const Context& context, const Clock& clock, DiskRoom& room, RecordCache& cache)
-      : GroupMachine(context), clock_(clock), room_(room), defects_(context.defects), records_(map(), cache) {}
+  /// What a node gives its machines. The references must outlive them.
+  struct Shared {
+    const Clock& clock;  // of reads
+    DiskRoom& room;
+    RecordCache& cache;
+    /// For KeyUses: of the standalone server, and of all groups of slots together.
+    size_t uses_bytes = 0;
+    /// Called behind an entry that leaves the group above eviction::high_bytes().
+    std::function<void(uint32_t group)> on_nearly_full;
+  };
 
-  group::Activity activity() const override { return hot_keys_.activity(clock_.now()); }
+  Machine(const Context& context, const Shared& shared);
+
+  group::Activity activity() const override { return hot_keys_.activity(shared_.clock.now()); }
   bool gives_way() const override { return true; }
   const Head& head() const { return head_; }
+  void reset_counts() { committer_.counts = {}; }
   /// Errors: unavailable, while a backup is being restored.
   Status check_whole() const;
   /// On this replica as it is, within LocalGroups::read(). Not for Stage::Mode::write.
@@ -34,7 +49,7 @@ class Machine final : public GroupMachine {
   Result<Bytes> take(BytesView command) override;
   Result<std::optional<Bytes>> answer(BytesView question) const override;
   Status load() override;
-  Status end_entry() override { return save_head(); }
+  Status end_entry() override;
 
   Result<Bytes> take_calls(BytesView bytes);
   Result<Bytes> take_other(const proto::Entry& entry);
@@ -45,17 +60,23 @@ class Machine final : public GroupMachine {
   Status save_head();
   Status schedule_tidying();
   Result<Bytes> answer_reads(BytesView reads) const;
+  Result<std::optional<Bytes>> answer_is_ready(BytesView calls) const;
+  Result<Bytes> answer_statistics() const;
   uint64_t entry_ms() const { return static_cast<uint64_t>(now().us / 1000); }
-  uint64_t clock_ms() const { return static_cast<uint64_t>(clock_.wall_now().us / 1000); }
+  uint64_t clock_ms() const { return static_cast<uint64_t>(shared_.clock.wall_now().us / 1000); }
 
-  const Clock& clock_;
-  DiskRoom& room_;
+  const Shared shared_;
   const Defects& defects_;
   CachedMap records_;  // in the place of map()
   Head head_;
   bool has_unsaved_head_ = false;
-  mutable HotKeys hot_keys_;  // no part of the replicated state
-  uint64_t restoring_ = 0;    // the token of the restore that replaces the map
+  uint64_t restoring_ = 0;  // the token of the restore that replaces the map
+  mutable Committer committer_{records_, head_, [this](BytesView subject) { notify(subject); }};
+
+  // No part of the replicated state.
+  mutable HotKeys hot_keys_;
+  mutable KeyUses uses_;
+  mutable eviction::Hand hand_;
 };
 
 }  // namespace asterism::keys

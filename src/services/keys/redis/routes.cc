@@ -2,9 +2,11 @@
 
 #include <boost/json.hpp>
 
+#include "engine/base/base64.h"
 #include "engine/base/utf8.h"
 #include "engine/cluster/group_load.h"
 #include "front/service/json_router.h"
+#include "services/keys/rdb/rdb_format.h"
 #include "services/keys/redis/command_batch.h"
 #include "services/keys/redis/json_word.h"
 
@@ -152,6 +154,34 @@ Task<Result<json::object>> overview_route(Server& server, JsonCall& call) {
   co_return answer;
 }
 
+Task<Result<json::object>> snapshot_route(Server& server, JsonCall& call) {
+  const bool names_group = call.body.contains("group");
+  if (call.number("group") > slot_groups) co_return fail(ErrorCode::invalid_argument, "there is no such group");
+  const bool is_cluster = names_group ? call.number("group") != standalone_group : call.flag("cluster");
+  // The id is all that a further piece needs, and only a sender with these rights has got one.
+  const Status is_allowed = server.check_reads_all(call.sender, is_cluster);
+  if (!names_group) server.context.audit.change(role_name(call.sender), call.request.from, "EXPORT KEYS", is_allowed);
+  CO_TRY_STATUS(is_allowed);
+  if (!names_group) {
+    CO_TRY(const std::vector<uint32_t> groups, co_await server.snapshots.used_groups(is_cluster));
+    json::object plan;
+    plan["groups"] = json::array(groups.begin(), groups.end());
+    co_return plan;
+  }
+  proto::SnapshotPiece piece;
+  piece.set_group(static_cast<uint32_t>(call.number("group")));
+  piece.set_with_functions(call.flag("with_functions"));
+  piece.set_node(static_cast<uint32_t>(call.number("node")));
+  piece.set_id(call.number("id"));
+  CO_TRY(piece, co_await server.snapshots.next(std::move(piece)));
+  json::object answer{{"keys", piece.keys()},
+                      {"version", piece.needs_full_version() ? rdb::full_version : rdb::plain_version},
+                      {"node", piece.node()}};
+  answer["records"] = to_base64(piece.records());
+  if (!piece.is_last()) answer["id"] = piece.id();
+  co_return answer;
+}
+
 }  // namespace
 
 std::vector<ServiceRoute> redis_routes(Server& server) {
@@ -160,6 +190,11 @@ std::vector<ServiceRoute> redis_routes(Server& server) {
   const JsonRouter router(server.context.http_guard);
   return {router.route({.path = "/keys/run", .members = {{"commands"}, {"database", number}, {"cluster", flag}}},
                        Handler([&server](JsonCall& call) { return run_route(server, call); })),
+          router.route(
+              {.path = "/keys/snapshot",
+               .members =
+                   {{"cluster", flag}, {"group", number}, {"with_functions", flag}, {"node", number}, {"id", number}}},
+              Handler([&server](JsonCall& call) { return snapshot_route(server, call); })),
           router.route({.path = "/keys/overview"},
                        Handler([&server](JsonCall& call) { return overview_route(server, call); }))};
 }

@@ -8,6 +8,10 @@
 // exists, primary, replicas: [{node, behind}], keys, version, error}]}, and creates no group. Group 0 has no slots. A
 // replica that does not answer has no `behind`; a group without a majority has `error` in place of its numbers.
 // A group may also have `load` (requests a second), `is_hot`, and `hot_keys`: [{name, share}].
+//
+// POST /keys/snapshot {"cluster": false} answers {"groups": […]}, those that exist. With {"group", "with_functions"} it
+// answers {"records": the first of an RDB file in base64, "keys", "version", "node", "id"}. The same with that node and
+// id answers with the next records, until there is no id.
 #pragma once
 
 #include "services/keys/redis/server.h"

@@ -7,6 +7,16 @@
 
 namespace asterism::keys {
 
+std::string run_id_of(const NodeInfo& node) {
+  return fmt::format("{:0>40}", to_hex(node.host_id) + fmt::format("{:08x}", node.id.value));
+}
+
+Status Server::check_reads_all(const std::optional<Principal>& user, bool is_cluster) const {
+  const uint32_t needed = is_cluster ? 1 : (1U << databases) - 1;
+  if ((begin_calls(user).unreadable & needed) == 0) return {};
+  return refuse("NOPERM this user has no permissions to read all databases");
+}
+
 Calls Server::begin_calls(const std::optional<Principal>& user) const {
   Calls calls;
   calls.seed = context.random.next();
@@ -81,6 +91,8 @@ NodeId Server::serving_node(uint32_t group) const {
 }
 
 void Server::stop() {
+  sentinel.stop();
+  snapshots.stop();
   subscribers.stop();
   replicas.stop();
   groups.stop();

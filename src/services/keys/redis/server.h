@@ -3,9 +3,12 @@
 
 #include "front/access/request_limits.h"
 #include "front/clients/memory_share.h"
+#include "services/keys/redis/activity.h"
 #include "services/keys/redis/lines.h"
 #include "services/keys/redis/replicas.h"
-#include "services/keys/redis/subscribers.h"
+#include "services/keys/redis/sentinel.h"
+#include "services/keys/redis/snapshots.h"
+#include "services/keys/redis/tracking.h"
 
 namespace asterism::keys {
 
@@ -13,9 +16,11 @@ class Client;
 
 /// Permissions are granted on a database by its number, and on all channels together.
 inline constexpr std::string_view database_resources = "databases", channel_resources = "channels";
-inline constexpr const char *standalone_port = "redis", *cluster_port = "redis_cluster";
-/// Whose commands, replies and errors it follows.
-inline constexpr std::string_view redis_version = "7.0.15";
+inline constexpr const char *standalone_port = "redis", *cluster_port = "redis_cluster",
+                            *sentinel_port = "redis_sentinel";
+
+/// 40 hexadecimal digits, as Redis names a process.
+std::string run_id_of(const NodeInfo& node);
 
 /// Used by one core.
 struct Server {
@@ -25,6 +30,11 @@ struct Server {
 
   /// Calls with the rights of this user; without one, with all.
   Calls begin_calls(const std::optional<Principal>& user) const;
+  /// For what shows the names or values of all keys. Errors: invalid_argument (NOPERM).
+  Status check_reads_all(const std::optional<Principal>& user, bool is_cluster) const;
+  FeatureLevel level() const { return context.member.cluster.level(); }
+  /// No other node makes this id of any number.
+  uint64_t unique_id(uint64_t number) const { return uint64_t{context.self.value} * 10'000'000'000 + number; }
   /// Reads or writes as the requests demand. Errors: those of KeyGroups.
   Task<Result<OutcomePtr>> run(uint32_t group, const Calls& calls, bool writes);
   /// Whether audit() may have something to record.
@@ -50,10 +60,14 @@ struct Server {
   std::vector<Bytes> spare_buffers;
 
   std::map<uint64_t, Client*> clients;
-  /// CONFIG SET has changed them, on this node. None has an effect.
-  std::map<std::string_view, std::string> settings;
+  Tracking tracking{subscribers, clients};
+  Sentinel sentinel{context, groups, clients};
+  Snapshots snapshots{context, groups};
+  ClientActivity activity;
+  /// Those that CONFIG SET has changed since the node has started, and that are not replicated.
+  std::map<std::string, std::string, std::less<>> settings;
   const Instant started_at = context.executor.now();
-  uint64_t accepted = 0, commands = 0, blocked = 0;
+  uint64_t accepted = 0, commands = 0, error_replies = 0, blocked = 0;
 };
 
 }  // namespace asterism::keys

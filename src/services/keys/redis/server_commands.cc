@@ -1,196 +1,26 @@
-// The commands about the server: INFO, CONFIG, COMMAND and WAIT.
+// COMMAND, WAIT, and the way of FUNCTION.
 #include "engine/base/ascii.h"
 #include "engine/base/retry.h"
 #include "services/keys/commands/table.h"
 #include "services/keys/redis/local_commands.h"
-#include "services/keys/resp/glob.h"
 
 namespace asterism::keys::local::about_server {
 
 namespace {
 
-constexpr Duration info_limit = 1s;
-
-/// The groups whose keys a client counts as this server's.
-std::vector<uint32_t> groups_of(const Client& client) {
-  return client.is_cluster ? own_slot_groups(client.server) : std::vector{standalone_group};
-}
-
-/// Empty while a group does not answer.
-Task<std::string> keyspace_lines(Client& client) {
-  std::array<Head::Database, databases> sums{};
-  for (const uint32_t group : groups_of(client)) {
-    if (client.server.groups.info(group) == nullptr) continue;
-    const Result<Head> head =
-        co_await client.server.groups.head(group, client.server.context.executor.now() + info_limit);
-    if (!head) co_return "";
-    for (uint32_t number = 0; number < databases; ++number) {
-      sums[number].keys += head->databases[number].keys;
-      sums[number].expiring += head->databases[number].expiring;
-    }
+/// Below their feature level there are no functions, so there are none to list or flush.
+Task<Status> function(Request& request) {
+  const Command& stored = *find_command("function");
+  if (const Status exists = check_level(stored, request.server.level()); !exists) {
+    if (request.option("flush")) co_return request.ok();
+    if (!request.option("list")) co_return exists;
+    request.reply.array(0);
+    co_return Status();
   }
-  std::string lines;
-  for (uint32_t number = 0; number < databases; ++number)
-    if (sums[number].keys > 0)
-      lines += fmt::format("db{}:keys={},expires={},avg_ttl=0\r\n", number, sums[number].keys, sums[number].expiring);
-  co_return lines;
-}
-
-/// Every node takes writes, so each calls itself a master. The lines behind that are our own.
-Task<std::string> replication_lines(Client& client) {
-  Server& server = client.server;
-  std::string lines = "role:master\r\nconnected_slaves:0\r\n";
-  const GroupInfo* group = server.groups.info(standalone_group);
-  if (client.is_cluster || group == nullptr) co_return lines;
-  const NodeInfo* primary = server.context.member.cluster.node(server.groups.primary(standalone_group));
-  lines += fmt::format("replicas:{}\r\nprimary_node:{}\r\n", group->replicas.size(),
-                       primary != nullptr ? primary->name : "");
-  if (server.groups.replica(standalone_group) == nullptr) co_return lines;
-  (void)co_await server.replicas.measure(standalone_group);
-  const std::optional<Duration> staleness = server.replicas.staleness(standalone_group);
-  co_return lines + fmt::format("replica_staleness_ms:{}\r\n", staleness ? *staleness / 1ms : -1);
-}
-
-/// Dashboards read the size of the data from `used_memory`. Here the data is on disk.
-std::string memory_lines(const Server& server) {
-  const uint64_t bytes = server.context.member.state().map().file_bytes();
-  return fmt::format("used_memory:{}\r\nused_memory_human:{:.2f}M\r\nmaxmemory:0\r\nmaxmemory_policy:noeviction\r\n",
-                     bytes, static_cast<double>(bytes) / (1 << 20));
-}
-
-Task<std::string> section_lines(Client& client, std::string_view section) {
-  const Server& server = client.server;
-  const Traffic& traffic = server.context.traffic;
-  const int64_t uptime_s = (server.context.executor.now() - server.started_at) / 1s;
-  if (section == "Server")
-    co_return fmt::format(
-        "redis_version:{}\r\nserver_name:asterism\r\nredis_mode:{}\r\nos:Linux\r\narch_bits:64\r\ntcp_port:{}\r\n"
-        "uptime_in_seconds:{}\r\nuptime_in_days:{}\r\n",
-        redis_version, client.is_cluster ? "cluster" : "standalone", client.link.stream().local_address().port,
-        uptime_s, uptime_s / 86400);
-  if (section == "Clients")
-    co_return fmt::format("connected_clients:{}\r\nmaxclients:{}\r\nblocked_clients:{}\r\n", server.clients.size(),
-                          Server::connections_max, server.blocked);
-  if (section == "Memory") co_return memory_lines(server);
-  if (section == "Persistence")
-    co_return "loading:0\r\naof_enabled:1\r\nrdb_bgsave_in_progress:0\r\naof_rewrite_in_progress:0\r\n";
-  if (section == "Stats")
-    co_return fmt::format(
-        "total_connections_received:{}\r\ntotal_commands_processed:{}\r\ntotal_net_input_bytes:{}\r\n"
-        "total_net_output_bytes:{}\r\nevicted_keys:0\r\npubsub_channels:{}\r\npubsub_patterns:{}\r\n",
-        server.accepted, server.commands, traffic.received_bytes, traffic.sent_bytes,
-        server.subscribers.names(ChannelKind::plain).size(), server.subscribers.names(ChannelKind::pattern).size());
-  if (section == "Cluster") co_return fmt::format("cluster_enabled:{:d}\r\n", client.is_cluster);
-  co_return co_await (section == "Keyspace" ? keyspace_lines(client) : replication_lines(client));
-}
-
-Task<Status> info(Request& request) {
-  std::set<std::string> wanted;
-  for (const BytesView section : request.rest()) wanted.insert(folded(section));
-  const bool wants_all =
-      wanted.empty() || wanted.contains("all") || wanted.contains("default") || wanted.contains("everything");
-  std::string text;
-  for (const std::string_view section :
-       {"Server", "Clients", "Memory", "Persistence", "Stats", "Replication", "Cluster", "Keyspace"}) {
-    if (!wants_all && !wanted.contains(folded(section))) continue;
-    const std::string lines = co_await section_lines(request.client, section);
-    text += fmt::format("{}# {}\r\n{}", text.empty() ? "" : "\r\n", section, lines);
-  }
-  request.reply.verbatim(text);
+  if (request.client.is_cluster) co_return co_await run_in_all_slots(request, stored);
+  CO_TRY(const Bytes reply, co_await request.client.run_one(standalone_group, request.arguments, true));
+  request.reply.buffer() += reply;
   co_return Status();
-}
-
-Status role(Request& request) {
-  request.reply.array(3);
-  request.reply.bulk("master");
-  request.reply.integer(0);
-  request.reply.array(0);
-  return {};
-}
-
-struct Setting {
-  std::string_view name, value;
-  /// It tunes what Redis keeps in memory and changes no result, so any value is taken.
-  bool is_tuning = false;
-};
-
-constexpr Setting settings[] = {
-    {"appendfsync", "always"},
-    {"appendonly", "yes"},
-    {"cluster-require-full-coverage", "no"},
-    {"databases", "16"},
-    {"hash-max-listpack-entries", "128", true},
-    {"hash-max-listpack-value", "64", true},
-    {"hash-max-ziplist-entries", "128", true},
-    {"hash-max-ziplist-value", "64", true},
-    {"lazyfree-lazy-user-del", "yes", true},
-    {"list-compress-depth", "0", true},
-    {"list-max-listpack-size", "-2", true},
-    {"list-max-ziplist-size", "-2", true},
-    {"maxclients", "10000"},
-    {"maxmemory", "0"},
-    {"maxmemory-policy", "noeviction"},
-    {"notify-keyspace-events", ""},
-    {"proto-max-bulk-len", "14680064"},
-    {"save", ""},
-    {"set-max-intset-entries", "512", true},
-    {"stream-node-max-bytes", "4096", true},
-    {"stream-node-max-entries", "100", true},
-    {"timeout", "0"},
-    {"zset-max-listpack-entries", "128", true},
-    {"zset-max-listpack-value", "64", true},
-    {"zset-max-ziplist-entries", "128", true},
-    {"zset-max-ziplist-value", "64", true},
-};
-static_assert(request_bytes_max == 14680064);
-constexpr size_t setting_bytes_max = 64;
-
-Status get_settings(Request& request) {
-  std::map<std::string_view, std::string_view> found;
-  for (const BytesView pattern : request.rest())
-    for (const Setting& setting : settings) {
-      if (pattern.size() > setting_bytes_max || !resp::matches(folded(pattern), setting.name)) continue;
-      const auto changed = request.server.settings.find(setting.name);
-      found[setting.name] = changed == request.server.settings.end() ? setting.value : changed->second;
-    }
-  request.reply.map(found.size());
-  for (const auto& [name, value] : found) {
-    request.reply.bulk(name);
-    request.reply.bulk(value);
-  }
-  return {};
-}
-
-Status set_settings(Request& request) {
-  while (request.left() > 0) {
-    const std::string name = folded(request.next());
-    const BytesView value = request.next();
-    const Setting* setting = std::ranges::find(settings, name, &Setting::name);
-    if (setting == std::end(settings))
-      return refuse("ERR Unknown option or number of arguments for CONFIG SET - '{}'", name);
-    if (setting->is_tuning ? value.size() > setting_bytes_max : value != setting->value)
-      return refuse("ERR CONFIG SET failed (possibly related to argument '{}') - it is always '{}' here", name,
-                    setting->value);
-    request.server.settings[setting->name] = value;
-  }
-  return request.ok();
-}
-
-Status config(Request& request) {
-  if (request.left() >= 2 && request.option("get")) return get_settings(request);
-  if (request.left() >= 3 && request.left() % 2 == 1 && request.option("set"))
-    return request.client.audit(fmt::format("CONFIG SET {:.100}", request.arguments[2]), set_settings(request));
-  if (request.left() != 1 || !request.option("resetstat")) return unknown_subcommand(request.arguments);
-  request.server.commands = 0;
-  return request.ok();
-}
-
-/// There are no functions, so there are none to list or flush.
-Status function(Request& request) {
-  if (request.option("flush")) return request.ok();
-  if (!request.option("list")) return refuse("ERR functions are not supported; use EVAL");
-  request.reply.array(0);
-  return {};
 }
 
 std::map<std::string_view, const Command*> known_commands() {
@@ -293,11 +123,8 @@ Task<Status> wait(Request& request) {
 }  // namespace
 
 constexpr LocalCommand table[] = {
-    {{"info", -1}, info},
-    {{"role", 1}, at_once<role>},
-    {{"config", -2}, at_once<config>},
-    {{"function", -2}, at_once<function>},
-    {{"command", -1}, at_once<command>},
+    {{"function", -2}, function},
+    {{"command", -1, on_sentinel}, at_once<command>},
     {{"wait", 3, flag::blocks | no_transaction}, wait},
 };
 

@@ -1,6 +1,7 @@
 #include "services/keys/redis/service.h"
 
 #include "front/clients/connections.h"
+#include "services/keys/redis/all_nodes.h"
 #include "services/keys/redis/backup.h"
 #include "services/keys/redis/client.h"
 #include "services/keys/redis/neighbour_keys.h"
@@ -10,18 +11,18 @@ namespace asterism::keys {
 
 namespace {
 
-Task<void> serve_client(Server& server, std::unique_ptr<Stream> stream, bool is_cluster) {
-  Client client(server, std::move(stream), is_cluster);
+Task<void> serve_client(Server& server, std::unique_ptr<Stream> stream, std::string port) {
+  Client client(server, std::move(stream), port);
   co_await client.serve();
 }
 
 class RedisService final : public Service {
  public:
-  explicit RedisService(ServiceContext context) : server_(std::move(context)) {}
+  explicit RedisService(ServiceContext context) : server_(std::move(context)) { all_nodes::serve(server_); }
 
   Status listen(std::string_view port, const Address& address) override {
-    return connections_.listen(address, [this, is_cluster = port == cluster_port](std::unique_ptr<Stream> stream) {
-      return serve_client(server_, std::move(stream), is_cluster);
+    return connections_.listen(address, [this, name = std::string(port)](std::unique_ptr<Stream> stream) {
+      return serve_client(server_, std::move(stream), name);
     });
   }
 

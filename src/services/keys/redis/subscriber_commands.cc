@@ -26,7 +26,7 @@ Status check_readable(const Client& client) {
 
 Task<Status> subscribe(Request& request, ChannelKind kind) {
   Client& client = request.client;
-  CO_TRY_STATUS(check_readable(client));
+  if (!client.is_sentinel) CO_TRY_STATUS(check_readable(client));
   const Arguments given = request.rest();
   const size_t name_bytes_max = kind == ChannelKind::pattern ? pattern_bytes_max : key_bytes_max;
   size_t bytes = client.subscription_bytes;
@@ -42,6 +42,10 @@ Task<Status> subscribe(Request& request, ChannelKind kind) {
     if (names_of(client, kind).insert(name).second) client.subscription_bytes += name.size() + name_overhead_bytes;
     confirm(request, kind, name);
   }
+  if (client.is_sentinel) {
+    request.server.sentinel.watch();
+    co_return Status();
+  }
   co_return co_await request.server.subscribers.add(client.id, client, kind, names);
 }
 
@@ -51,6 +55,7 @@ Task<Status> remove(Client& client, ChannelKind kind, std::vector<Bytes> names, 
     if (names_of(client, kind).erase(name) > 0) client.subscription_bytes -= name.size() + name_overhead_bytes;
     if (request != nullptr) confirm(*request, kind, name);
   }
+  if (client.is_sentinel) co_return Status();
   co_return co_await client.server.subscribers.remove(client.id, kind, names);
 }
 
@@ -98,11 +103,11 @@ constexpr uint32_t flags = while_subscribed | no_transaction;
 }  // namespace
 
 constexpr LocalCommand table[] = {
-    {{"subscribe", -2, flags}, with<subscribe, ChannelKind::plain>},
-    {{"psubscribe", -2, flags}, with<subscribe, ChannelKind::pattern>},
+    {{"subscribe", -2, flags | on_sentinel}, with<subscribe, ChannelKind::plain>},
+    {{"psubscribe", -2, flags | on_sentinel}, with<subscribe, ChannelKind::pattern>},
     {{"ssubscribe", -2, flags, all_keys}, with<subscribe, ChannelKind::sharded>},
-    {{"unsubscribe", -1, flags}, with<unsubscribe, ChannelKind::plain>},
-    {{"punsubscribe", -1, flags}, with<unsubscribe, ChannelKind::pattern>},
+    {{"unsubscribe", -1, flags | on_sentinel}, with<unsubscribe, ChannelKind::plain>},
+    {{"punsubscribe", -1, flags | on_sentinel}, with<unsubscribe, ChannelKind::pattern>},
     {{"sunsubscribe", -1, flags, all_keys}, with<unsubscribe, ChannelKind::sharded>},
 };
 

@@ -132,9 +132,11 @@ Task<void> Subscribers::fetch(uint64_t holder, uint64_t after) {
 
 Task<void> Subscribers::deliver(uint64_t holder, const proto::Message& message, Slicer& slicer) {
   const Bytes& channel = message.channel();
-  co_await deliver_to(holder, message, message.is_sharded() ? ChannelKind::sharded : ChannelKind::plain, channel,
-                      slicer);
-  if (message.is_sharded()) co_return;
+  const ChannelKind kind = message.is_invalidation() ? ChannelKind::invalidations
+                           : message.is_sharded()    ? ChannelKind::sharded
+                                                     : ChannelKind::plain;
+  co_await deliver_to(holder, message, kind, channel, slicer);
+  if (kind != ChannelKind::plain) co_return;
   const ByName& patterns = of(ChannelKind::pattern);
   Bytes pattern;
   for (auto next = patterns.begin(); next != patterns.end(); next = patterns.upper_bound(pattern)) {

@@ -67,7 +67,7 @@ class Subscribers {
   KeyGroups& groups_;
   const MemoryShare& memory_;
   bool are_backlogs_stuck_ = false;  // above their limit, and waiting has not helped
-  std::array<ByName, 3> by_kind_;
+  std::array<ByName, 4> by_kind_;
   uint64_t holder_ = 0;        // none while there are no subscribers
   bool is_committed_ = false;  // the holder
   std::set<uint64_t> adding_;  // the numbers of the calls of add() that have not ended

@@ -1,24 +1,17 @@
-// Lua's mathematical functions (rename_lua.cmake). For doubles, glibc chooses code by the processor's features, and the
-// last bit of a result can differ. Its functions of quadruple precision are the same software on every processor.
+// Lua's mathematical functions (rename_lua.cmake), in quadruple precision.
 #include <cmath>
 
+#include "services/keys/script/quadruple.h"
 #include "services/keys/script/session.h"
 
 namespace asterism::keys::script {
 
 namespace {
 
-#ifdef __x86_64__
-using Quadruple = __float128;
-#else
-using Quadruple = long double;
-#endif
-
 constexpr uint64_t math_instructions = 200;
 
 }  // namespace
 
-// The label names glibc's function, which <cmath> declares for some compilers only.
 #define ASTERISM_UNARY_HOOK(name)                                     \
   extern "C" Quadruple quadruple_##name(Quadruple) asm(#name "f128"); \
   extern "C" double lua51_hook_##name(double x) {                     \

@@ -94,22 +94,24 @@ ServiceDescriptor describe_keys() {
       joined<Defect>(joined<Defect>({std::begin(defect::all), std::end(defect::all)},
                                     {std::begin(zookeeper::defect::all), std::end(zookeeper::defect::all)}),
                      {asterism::defect::resend_to_slow_leader});
-  return {.name = "keys",
-          .ports = {{.name = standalone_port,
-                     .standard = 6379,
-                     .clients = "Redis clients",
-                     .example = "redis-cli -u redis://{}",
-                     .use = "opens a prompt for keys; any Redis client works"},
-                    {.name = cluster_port, .standard = 6380, .clients = "clients of Redis Cluster", .place_on_core = 5},
-                    zookeeper::client_port},
-          .settings = {&staleness_max_setting},
-          .resources = {database_resources, channel_resources, zookeeper::znode_resources},
-          .things = "keys",
-          .data_folder = "keys",
-          .memory_share = 4,
-          .defects = defects,
-          .make = make_service<KeysService>,
-          .make_workload = make_either_workload};
+  return {
+      .name = "keys",
+      .ports = {{.name = standalone_port,
+                 .standard = 6379,
+                 .clients = "Redis clients",
+                 .example = "redis-cli -u redis://{}",
+                 .use = "opens a prompt for keys; any Redis client works"},
+                {.name = cluster_port, .standard = 6380, .clients = "clients of Redis Cluster", .place_on_core = 5},
+                {.name = sentinel_port, .standard = 26379, .clients = "clients of Redis Sentinel", .is_added = true},
+                zookeeper::client_port},
+      .settings = {&staleness_max_setting, &sentinel_names_setting},
+      .resources = {database_resources, channel_resources, zookeeper::znode_resources},
+      .things = "keys",
+      .data_folder = "keys",
+      .memory_share = 4,
+      .defects = defects,
+      .make = make_service<KeysService>,
+      .make_workload = make_either_workload};
 }
 
 }  // namespace asterism::keys

@@ -40,6 +40,18 @@ Status Draft::put(Bytes key, std::optional<Bytes> value) {
   return bytes > bytes_before ? budget.hold(bytes - bytes_before) : Status();
 }
 
+Result<int64_t> Draft::growth(BytesView from, BytesView to) const {
+  int64_t bytes = 0;
+  for (const auto& [key, value] : staged_.changes()) {
+    if (key < from || key >= to) continue;
+    TRY(const std::optional<Bytes> before, map_.get(key));
+    if (before) bytes -= std::ssize(key) + std::ssize(*before);
+    if (value) bytes += std::ssize(key) + std::ssize(*value);
+    spend_work(read_work);
+  }
+  return bytes;
+}
+
 Status Draft::apply_to(OrderedMap& map) {
   while (has_changes()) {
     OrderedMap::Change change = staged_.take_first_change();

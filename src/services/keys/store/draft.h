@@ -12,7 +12,7 @@ namespace asterism::keys {
 class Draft {
  public:
   /// The map must outlive it.
-  explicit Draft(const OrderedMap& map) : staged_(map) {}
+  explicit Draft(const OrderedMap& map) : map_(map), staged_(map) {}
 
   Result<std::optional<Bytes>> get(BytesView key);
   /// As OrderedMap::scan().
@@ -21,6 +21,8 @@ class Draft {
   Status put(Bytes key, std::optional<Bytes> value);
 
   bool has_changes() const { return !staged_.changes().empty(); }
+  /// By how many bytes the changes in [from, to) grow the map. The budget is not charged.
+  Result<int64_t> growth(BytesView from, BytesView to) const;
   /// Both give way between some of the changes.
   Status apply_to(OrderedMap& map);
   void drop_changes();
@@ -28,6 +30,7 @@ class Draft {
   Budget budget;
 
  private:
+  const OrderedMap& map_;
   StagedMap staged_;
 };
 

@@ -2,6 +2,30 @@
 
 namespace asterism::keys {
 
+/// Stands in the place of a database's number.
+constexpr uint8_t settings_follow = 0xff;
+
+static void write_settings(ByteWriter& out, const Head& head) {
+  const Settings& settings = head.settings;
+  out.u8(settings_follow);
+  out.varint(settings.bytes_max);
+  out.u8(static_cast<uint8_t>(settings.policy));
+  out.varint(settings.events);
+  out.u8(settings.is_tracked);
+  out.varint(head.stored_bytes);
+  out.sized(head.uncounted_from);
+}
+
+static void read_settings(ByteReader& in, Head& head) {
+  head.settings = {.bytes_max = in.varint(),
+                   .policy = static_cast<EvictionPolicy>(in.u8()),
+                   .events = static_cast<uint32_t>(in.varint()),
+                   .is_tracked = in.u8() != 0};
+  head.stored_bytes = in.varint();
+  head.uncounted_from = in.sized();
+  if (head.settings.policy > EvictionPolicy::volatile_ttl) in.fail();
+}
+
 Bytes Head::encode() const {
   Bytes bytes;
   ByteWriter out(bytes);
@@ -12,6 +36,7 @@ Bytes Head::encode() const {
     for (const uint64_t number : {each.space, each.keys, each.expiring, each.created, each.replaced})
       out.varint(number);
   }
+  if (settings != Settings()) write_settings(out, *this);
   return bytes;
 }
 
@@ -22,6 +47,10 @@ Result<Head> Head::decode(BytesView bytes) {
     *number = in.varint();
   while (!in.at_end()) {
     const uint8_t index = in.u8();
+    if (index == settings_follow) {
+      read_settings(in, head);
+      break;
+    }
     if (index >= head.databases.size()) return fail(ErrorCode::corrupt, "the head of keys names database {}", index);
     Database& each = head.databases[index];
     for (uint64_t* number : {&each.space, &each.keys, &each.expiring, &each.created, &each.replaced})

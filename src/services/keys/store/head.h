@@ -6,11 +6,13 @@
 #include "engine/base/bytes.h"
 #include "engine/base/result.h"
 #include "services/keys/limits.h"
+#include "services/keys/store/settings.h"
 
 namespace asterism::keys {
 
-/// Two more databases than clients can select hold what is not a key.
-inline constexpr uint32_t channels_database = databases, scripts_database = databases + 1;
+/// Three more databases than clients can select hold what is not a key.
+inline constexpr uint32_t channels_database = databases, scripts_database = databases + 1,
+                          functions_database = databases + 2;
 
 struct Head {
   struct Database {
@@ -26,8 +28,14 @@ struct Head {
   uint64_t first_expiry_ms = 0;
   /// The numbers of layout::garbage() that exist lie in [garbage_first, garbage_end).
   uint64_t garbage_first = 0, garbage_end = 0;
-  std::array<Database, scripts_database + 1> databases{};
+  std::array<Database, functions_database + 1> databases{};
+  Settings settings{};
+  /// While there is a maxmemory: of the map's records, pages and expiries, with their keys, and with the garbage.
+  uint64_t stored_bytes = 0;
+  /// The key of the map from which `stored_bytes` lacks them. Empty: all are counted.
+  Bytes uncounted_from{};
 
+  bool has_garbage() const { return garbage_first != garbage_end; }
   Bytes encode() const;
   /// Errors: corrupt.
   static Result<Head> decode(BytesView bytes);

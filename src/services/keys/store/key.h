@@ -14,7 +14,7 @@ enum class Type : uint8_t { none = 0, string = 1, list = 2, set = 3, zset = 4, h
 BytesView name_of(Type type);
 
 /// Comes from Keyspace::open(). A command has at most one of these for a key that it changes. Errors of all calls:
-/// those of Tree; of save() and remove() also invalid_argument, where the client lacks the permission.
+/// those of Tree.
 class Key {
  public:
   /// A longer string lies in the tree, in chunks of this size. Missing bytes there are zeros.

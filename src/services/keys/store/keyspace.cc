@@ -11,7 +11,7 @@ namespace {
 
 /// A tree that has made no more pages is deleted at once, and others by tidy().
 constexpr uint64_t pages_dropped_at_once = 16;
-constexpr size_t tidied_records_max = 1000, tidied_bytes_max = 8 << 20;
+constexpr size_t tidied_records_max = 1000, tidied_bytes_max = 8 << 20, counted_records_max = 10'000;
 /// A sweep ends when it has met so many more living keys than expired ones.
 constexpr size_t swept_living_slack = 16;
 /// Expired keys are invisible at once. Their removal waits for others, so that they share an entry of the log.
@@ -63,14 +63,50 @@ Result<Key> Keyspace::load(uint32_t database, BytesView name, BytesView record) 
 Result<Key> Keyspace::open(uint32_t database, BytesView name) {
   if (name.size() > key_bytes_max)
     return fail(ErrorCode::too_large, "a key has at most {} bytes; nothing was changed", key_bytes_max);
-  const Head::Database& counts = head.databases[database];
+  const Head::Database& stored = head.databases[database];
   spend_work(2);  // the budget is not charged in an empty database
-  if (counts.keys == 0) return Key(*this, database, name);
-  TRY(const std::optional<Bytes> record, draft.get(layout::record(counts.space, name)));
+  const bool is_counted = is_read && database < databases;
+  counts.misses += is_counted;
+  if (stored.keys == 0) return Key(*this, database, name);
+  TRY(const std::optional<Bytes> record, draft.get(layout::record(stored.space, name)));
   if (!record) return Key(*this, database, name);
   TRY(Key key, load(database, name, *record));
-  if (has_passed(key.expiry_ms)) TRY_STATUS(key.remove());
+  if (has_passed(key.expiry_ms)) {
+    TRY_STATUS(remove_as_expired(key));
+    return key;
+  }
+  counts.misses -= is_counted;
+  counts.hits += is_counted;
+  if (uses != nullptr) note_use(key);
   return key;
+}
+
+void Keyspace::note_use(const Key& key) {
+  if (is_use && key.database_ < databases)
+    uses->note(key.database_, key.name_, now_ms, head.settings.evicts_by_frequency());
+}
+
+Status Keyspace::remove_as_expired(Key& key) {
+  counts.expired += key.database_ < databases;
+  return remove_for(key, {'x', "expired"});
+}
+
+Status Keyspace::remove_for(Key& key, KeyChange::Event reason) {
+  const size_t before = changes.size();
+  TRY_STATUS(key.remove());
+  if (changes.size() > before) changes.back().events.push_back(reason);
+  return {};
+}
+
+Status Keyspace::note_change(const Key& key) {
+  if (key.database_ >= databases) return {};
+  changes.push_back({.database = key.database_,
+                     .name = key.name_,
+                     .type = key.type != Type::none ? key.type : key.stored_.type,
+                     .existed = key.exists(),
+                     .exists = key.type != Type::none,
+                     .expires = key.expiry_ms != 0});
+  return draft.budget.hold(key.name_.size());
 }
 
 Result<Key> Keyspace::open(uint32_t database, BytesView name, Type type) {
@@ -81,22 +117,23 @@ Result<Key> Keyspace::open(uint32_t database, BytesView name, Type type) {
 }
 
 Status Keyspace::index_expiry(const Key& key, uint64_t expiry_ms) {
-  Head::Database& counts = head.databases[key.database_];
+  Head::Database& stored = head.databases[key.database_];
   if (key.stored_.expiry_ms != 0) {
-    --counts.expiring;
-    TRY_STATUS(draft.put(layout::expiry(key.stored_.expiry_ms, counts.space, key.name_), std::nullopt));
+    --stored.expiring;
+    TRY_STATUS(draft.put(layout::expiry(key.stored_.expiry_ms, stored.space, key.name_), std::nullopt));
   }
   if (expiry_ms == 0) return {};
-  ++counts.expiring;
+  ++stored.expiring;
   if (head.first_expiry_ms == 0 || expiry_ms < head.first_expiry_ms) head.first_expiry_ms = expiry_ms;
-  return draft.put(layout::expiry(expiry_ms, counts.space, key.name_), Bytes());
+  return draft.put(layout::expiry(expiry_ms, stored.space, key.name_), Bytes());
 }
 
 /// Writes the key, or deletes it if its type is `none`.
 Status Keyspace::store(Key& key) {
-  Head::Database& counts = head.databases[key.database_];
-  if (counts.space == 0) counts.space = ++head.version;
+  Head::Database& stored = head.databases[key.database_];
+  if (stored.space == 0) stored.space = ++head.version;
   const uint64_t version = ++head.version;
+  if (head.settings.notes_changes()) TRY_STATUS(note_change(key));
   if (key.expiry_ms != key.stored_.expiry_ms) TRY_STATUS(index_expiry(key, key.expiry_ms));
 
   const bool gets_members = key.type != key.stored_.type && (key.type == Type::list || key.type == Type::zset);
@@ -104,20 +141,21 @@ Status Keyspace::store(Key& key) {
     subjects.push_back(subject_of(key.database_, key.name_));
 
   if (key.type == Type::none) {
-    --counts.keys;
+    --stored.keys;
     key.stored_ = {};
     Bytes deleted;
     ByteWriter(deleted).varint(version);
-    TRY_STATUS(draft.put(layout::deletion(counts.space, key.name_), std::move(deleted)));
-    return draft.put(layout::record(counts.space, key.name_), std::nullopt);
+    TRY_STATUS(draft.put(layout::deletion(stored.space, key.name_), std::move(deleted)));
+    return draft.put(layout::record(stored.space, key.name_), std::nullopt);
   }
   if (!key.exists()) {
-    ++counts.keys;
-    counts.created = version;
+    ++stored.keys;
+    stored.created = version;
+    if (uses != nullptr) note_use(key);
   }
   key.stored_ = {.type = key.type, .version = version, .expiry_ms = key.expiry_ms};
   TRY(Bytes record, key.encode());
-  return draft.put(layout::record(counts.space, key.name_), std::move(record));
+  return draft.put(layout::record(stored.space, key.name_), std::move(record));
 }
 
 Status Keyspace::add_garbage(BytesView prefix) {
@@ -137,23 +175,35 @@ Key::Stored Keyspace::stored_in(BytesView record) {
 }
 
 Status Keyspace::scan(uint32_t database, uint64_t order, const std::function<bool(const Listed&)>& visit) {
-  const Head::Database& counts = head.databases[database];
-  if (counts.keys == 0) return {};
-  const Bytes end = end_of(layout::records(counts.space));
-  return draft.scan(layout::records_from(counts.space, order), end, [&](BytesView key, BytesView record) {
-    const Key::Stored stored = stored_in(record);
+  const Head::Database& stored = head.databases[database];
+  if (stored.keys == 0) return {};
+  const Bytes end = end_of(layout::records(stored.space));
+  return draft.scan(layout::records_from(stored.space, order), end, [&](BytesView key, BytesView record) {
+    const Key::Stored found = stored_in(record);
     return visit({.name = layout::rest_in(key, 2),
                   .order = layout::number_in(key, 1),
-                  .type = stored.type,
-                  .has_expired = has_passed(stored.expiry_ms)});
+                  .type = found.type,
+                  .has_expired = has_passed(found.expiry_ms),
+                  .version = found.version,
+                  .expiry_ms = found.expiry_ms});
+  });
+}
+
+Status Keyspace::scan_expiring(const std::function<bool(uint32_t database, BytesView name)>& visit) {
+  const Bytes from = layout::of(layout::expiry_kind, {head.first_expiry_ms});
+  return draft.scan(from, end_of(layout::of(layout::expiry_kind)), [&](BytesView key, BytesView) {
+    const auto owner = std::ranges::find(head.databases, layout::number_in(key, 1), &Head::Database::space);
+    const auto database = static_cast<uint32_t>(owner - head.databases.begin());
+    return database >= databases || visit(database, layout::rest_in(key, 2));
   });
 }
 
 Status Keyspace::flush(uint32_t database) {
-  Head::Database& counts = head.databases[database];
-  if (counts.keys == 0) return {};
-  TRY_STATUS(add_garbage(layout::records(counts.space)));
-  counts = {.space = ++head.version, .replaced = std::max(counts.replaced, counts.created)};
+  Head::Database& stored = head.databases[database];
+  if (stored.keys == 0) return {};
+  TRY_STATUS(add_garbage(layout::records(stored.space)));
+  stored = {.space = ++head.version, .replaced = std::max(stored.replaced, stored.created)};
+  has_replaced_database |= database < databases;
   subjects.emplace_back(any_subject);
   return {};
 }
@@ -163,26 +213,60 @@ Status Keyspace::swap(uint32_t first, uint32_t second) {
   if (first == second || one.keys + other.keys == 0) return {};
   std::swap(one, other);
   one.replaced = other.replaced = ++head.version;
+  has_replaced_database = true;
   subjects.emplace_back(any_subject);
   return {};
 }
 
 Result<bool> Keyspace::may_have_existed(uint32_t database, BytesView name, uint64_t since) {
-  const Head::Database& counts = head.databases[database];
-  if (counts.replaced > since) return true;
-  if (counts.created <= since) return false;
-  TRY(const std::optional<Bytes> deleted, draft.get(layout::deletion(counts.space, name)));
+  const Head::Database& stored = head.databases[database];
+  if (stored.replaced > since) return true;
+  if (stored.created <= since) return false;
+  TRY(const std::optional<Bytes> deleted, draft.get(layout::deletion(stored.space, name)));
   return deleted && ByteReader(*deleted).varint() > since;
 }
 
+Status Keyspace::configure(const Settings& settings) {
+  ++head.version;
+  const bool was_counted = std::exchange(head.settings, settings).bytes_max != 0;
+  if (was_counted && settings.bytes_max != 0) return {};
+  head.stored_bytes = 0;
+  head.uncounted_from = settings.bytes_max != 0 ? layout::counted_from : "";
+  return count_some_bytes();
+}
+
+/// The draft must have no changes.
+Status Keyspace::count_some_bytes() {
+  if (head.uncounted_from.empty()) return {};
+  size_t records = 0, bytes = 0;
+  const Bytes from = std::exchange(head.uncounted_from, {});
+  TRY_STATUS(draft.scan(from, layout::counted_to, [&](BytesView key, BytesView value) {
+    if (++records > counted_records_max || bytes >= tidied_bytes_max)
+      head.uncounted_from = key;
+    else
+      bytes += key.size() + value.size();
+    return head.uncounted_from.empty();
+  }));
+  head.stored_bytes += bytes;
+  return {};
+}
+
+Status Keyspace::count_changed_bytes() {
+  const BytesView to = head.uncounted_from.empty() ? layout::counted_to : BytesView(head.uncounted_from);
+  TRY(const int64_t growth, draft.growth(layout::counted_from, to));
+  head.stored_bytes += static_cast<uint64_t>(growth);
+  return {};
+}
+
 std::optional<uint64_t> Keyspace::next_tidying_ms(const Head& head) {
-  if (head.garbage_first != head.garbage_end) return 0;
+  if (head.has_garbage() || !head.uncounted_from.empty()) return 0;
   if (head.first_expiry_ms == 0) return std::nullopt;
   return head.first_expiry_ms + expiry_delay_ms;
 }
 
 Status Keyspace::tidy(bool sweeps) {
   ++head.version;
+  TRY_STATUS(count_some_bytes());
   TRY(const size_t swept, sweeps ? sweep_expired() : 0);
   if (swept < tidied_records_max / 2) TRY_STATUS(remove_expired());
   return remove_garbage();
@@ -218,7 +302,7 @@ Result<size_t> Keyspace::sweep_expired() {
   const auto database = static_cast<uint32_t>(owner - head.databases.begin());
   for (const Tree::Item& record : expired) {
     TRY(Key key, load(database, layout::rest_in(record.key, 2), record.value));
-    TRY_STATUS(key.remove());
+    TRY_STATUS(remove_as_expired(key));
   }
   return expired.size();
 }

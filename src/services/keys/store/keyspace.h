@@ -3,12 +3,31 @@
 
 #include "services/keys/store/head.h"
 #include "services/keys/store/key.h"
+#include "services/keys/store/key_uses.h"
 
 namespace asterism::keys {
 
 /// One bit for each database, and one for channels_database.
 struct Rights {
   uint32_t readable = UINT32_MAX, writable = UINT32_MAX;
+};
+
+/// What has happened to a key, for keyspace events and CLIENT TRACKING.
+struct KeyChange {
+  struct Event {
+    char letter;  // of Settings::event_letters
+    BytesView name;
+  };
+
+  uint32_t database = 0;
+  Bytes name;
+  Type type = Type::none;  // before, if the key was removed
+  bool existed = false, exists = false, expires = false;
+  std::vector<Event> events{};
+};
+
+struct KeyCounts {
+  uint64_t hits = 0, misses = 0, expired = 0, evicted = 0;
 };
 
 /// Nothing reaches the map before its owner applies `draft` and stores `head`. An error invalid_argument has the text
@@ -37,15 +56,25 @@ class Keyspace {
     uint64_t order;  // layout::order_of()
     Type type;
     bool has_expired;
+    uint64_t version, expiry_ms;
   };
   /// Visits the keys from this order on, while `visit` says so.
   Status scan(uint32_t database, uint64_t order, const std::function<bool(const Listed&)>& visit);
+  /// The same for the keys of clients that have an expiry, the earliest first.
+  Status scan_expiring(const std::function<bool(uint32_t database, BytesView name)>& visit);
+  /// Removes a key for a reason that is no command.
+  Status remove_for(Key& key, KeyChange::Event reason);
   /// Both take constant time.
   Status flush(uint32_t database);
   Status swap(uint32_t first, uint32_t second);
 
   /// Whether the key, which did not exist at that version of the head, may have existed since.
   Result<bool> may_have_existed(uint32_t database, BytesView name, uint64_t since);
+
+  /// Counting the stored bytes begins when maxmemory is set, and tidy() goes on with it.
+  Status configure(const Settings& settings);
+  /// Adds the draft's changes to Head::stored_bytes. Once, before they are applied.
+  Status count_changed_bytes();
 
   /// When tidy() has something to do. None: never.
   static std::optional<uint64_t> next_tidying_ms(const Head& head);
@@ -58,11 +87,24 @@ class Keyspace {
   const uint64_t now_ms;
   /// Of the keys on which blocked clients may go on.
   std::vector<Bytes> subjects;
+  /// While Settings::notes_changes(). The first so many have got their events.
+  std::vector<KeyChange> changes;
+  size_t named_changes = 0;
+  bool has_replaced_database = false;
+
+  /// What open() counts as, for the command that runs. None of this changes a result.
+  bool is_read = false, is_use = false;
+  KeyCounts counts;
+  KeyUses* uses = nullptr;
 
  private:
   friend class Key;
 
   Status store(Key& key);
+  Status note_change(const Key& key);
+  void note_use(const Key& key);
+  Status remove_as_expired(Key& key);
+  Status count_some_bytes();
   Status index_expiry(const Key& key, uint64_t expiry_ms);
   Status drop_pages(const Tree& tree);
   Status add_garbage(BytesView prefix);

@@ -49,6 +49,8 @@ inline constexpr char expiry_kind = 'x';
 inline Bytes expiry(uint64_t time_ms, uint64_t space, BytesView name) {
   return of(expiry_kind, {time_ms, space}, name);
 }
+/// Records, pages and expiries lie between these, and count for maxmemory.
+inline constexpr BytesView counted_from = "k", counted_to = "y";
 /// The first key and the end of a range that is still to be deleted: pages, or records with their trees.
 inline Bytes garbage(uint64_t number) { return of('g', {number}); }
 /// For WATCH of a missing key: the version at which a key of the same bucket was last deleted, as a varint.

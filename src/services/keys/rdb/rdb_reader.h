@@ -3,13 +3,11 @@
 
 #include <optional>
 
-#include "services/keys/cli/rdb_input.h"
-#include "services/keys/cli/rdb_packed.h"
+#include "services/keys/rdb/rdb_format.h"
+#include "services/keys/rdb/rdb_input.h"
+#include "services/keys/rdb/rdb_packed.h"
 
 namespace asterism::rdb {
-
-/// That of Redis 7.4. Valkey 8 writes 11.
-inline constexpr int64_t version_max = 12;
 
 struct Key {
   uint64_t database = 0;
@@ -22,6 +20,11 @@ struct Step {
   std::string_view command;
   Elements arguments{};
   std::string_view subcommand{};  // stands before the key
+
+  /// Whether the arguments of the next step of the same value may be appended.
+  bool takes_many_members() const {
+    return command == "RPUSH" || command == "SADD" || command == "ZADD" || command == "HSET";
+  }
 };
 
 /// An error of any call ends the reading.
@@ -34,13 +37,27 @@ class Sink {
   virtual Status end() = 0;
   /// The key has a value that no command rebuilds. There is no begin() for it.
   virtual Status skip_key(const Key& key, const std::string& reason) = 0;
-  /// The file has something that is no key: "the function library mylib".
+  /// As FUNCTION LOAD takes it.
+  virtual Status add_library(BytesView code) = 0;
+  /// The file has something else: "data of the module search".
   virtual Status skip_other(const std::string& what) = 0;
+};
+
+class DiscardingSink : public Sink {
+ public:
+  Status begin(const Key&) override { return {}; }
+  Status add(Step) override { return {}; }
+  Status end() override { return {}; }
+  Status skip_key(const Key&, const std::string&) override { return {}; }
+  Status add_library(BytesView) override { return {}; }
+  Status skip_other(const std::string&) override { return {}; }
 };
 
 /// Stops behind the checksum, which it can check only after all keys were told. It holds one string of the file at a
 /// time, and the pending entries of one consumer group. Errors: corrupt; unsupported; too_large; those of the source
 /// and of the sink.
 Status read(Source source, Sink& sink);
+/// The same for a type and its value, as DUMP has them.
+Status read_value(BytesView bytes, uint64_t string_bytes_max, const std::function<Status(Step)>& take);
 
 }  // namespace asterism::rdb

@@ -1,25 +1,13 @@
-#include "services/keys/cli/rdb_reader.h"
+#include "services/keys/rdb/rdb_reader.h"
 
-#include "services/keys/cli/rdb_stream.h"
+#include "services/keys/rdb/rdb_stream.h"
 #include "services/keys/resp/number.h"
 
 namespace asterism::rdb {
 
 namespace {
 
-/// The byte that begins a record: the type and encoding of a key's value, or an opcode.
-namespace record {
-constexpr uint64_t string = 0, list = 1, set = 2, zset_text_scores = 3, hash = 4, zset = 5, module = 7;
-constexpr uint64_t hash_zipmap = 9, list_ziplist = 10, set_intset = 11, zset_ziplist = 12, hash_ziplist = 13;
-constexpr uint64_t list_of_ziplists = 14, stream_1 = 15, hash_listpack = 16, zset_listpack = 17;
-constexpr uint64_t list_of_listpacks = 18, stream_2 = 19, set_listpack = 20, stream_3 = 21;
-constexpr uint64_t expiring_hash = 24, expiring_hash_listpack = 25;
-constexpr uint64_t slot_info = 244, function = 245, module_data = 247, idle_time = 248, frequency = 249;
-constexpr uint64_t auxiliary = 250, sizes = 251, expiry_ms = 252, expiry_s = 253, select = 254, end = 255;
-}  // namespace record
-
 constexpr int64_t first_version_with_checksum = 5;
-constexpr size_t function_line_bytes_shown = 100;
 
 /// The id holds nine letters of six bits above a version of ten bits.
 std::string module_name(uint64_t id) {
@@ -29,17 +17,9 @@ std::string module_name(uint64_t id) {
   return name;
 }
 
-/// The code begins with a line such as "#!lua name=mylib".
-std::string function_library_name(BytesView code) {
-  constexpr BytesView label = "name=";
-  BytesView line = code.substr(0, std::min(code.find('\n'), function_line_bytes_shown));
-  if (const size_t at = line.find(label); at != BytesView::npos) line.remove_prefix(at + label.size());
-  return std::string(line);
-}
-
 class FileReader {
  public:
-  FileReader(Source source, Sink& sink) : in_(std::move(source)), sink_(sink) {}
+  FileReader(Input in, Sink& sink) : in_(std::move(in)), sink_(sink) {}
 
   Status read_all() {
     TRY(const int64_t version, read_version());
@@ -54,6 +34,11 @@ class FileReader {
     // With "rdbchecksum no", Redis stores 0.
     if (stored != 0 && stored != computed) return damaged("its checksum is wrong");
     return {};
+  }
+
+  Status read_typed_value() {
+    TRY(const uint64_t type, in_.little_endian(1));
+    return read_value(type);
   }
 
  private:
@@ -88,7 +73,7 @@ class FileReader {
       }
       case record::function: {
         TRY(const Bytes code, in_.string());
-        return sink_.skip_other("the function library " + function_library_name(code));
+        return sink_.add_library(code);
       }
       case record::module_data: {
         TRY(const std::string name, skip_module_value());
@@ -272,8 +257,23 @@ class FileReader {
   Key key_;  // the next one, as far as the records before it have described it
 };
 
+/// Passes the steps of one value on.
+class StepSink final : public DiscardingSink {
+ public:
+  explicit StepSink(const std::function<Status(Step)>& take) : take_(take) {}
+  Status add(Step step) override { return take_(std::move(step)); }
+
+ private:
+  const std::function<Status(Step)>& take_;
+};
+
 }  // namespace
 
-Status read(Source source, Sink& sink) { return FileReader(std::move(source), sink).read_all(); }
+Status read(Source source, Sink& sink) { return FileReader(Input(std::move(source)), sink).read_all(); }
+
+Status read_value(BytesView bytes, uint64_t string_bytes_max, const std::function<Status(Step)>& take) {
+  StepSink sink(take);
+  return FileReader(Input([&] { return Bytes(std::exchange(bytes, {})); }, string_bytes_max), sink).read_typed_value();
+}
 
 }  // namespace asterism::rdb

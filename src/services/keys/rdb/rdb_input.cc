@@ -1,6 +1,6 @@
-#include "services/keys/cli/rdb_input.h"
+#include "services/keys/rdb/rdb_input.h"
 
-#include <isa-l/crc64.h>
+#include "services/keys/rdb/rdb_format.h"
 
 extern "C" {
 #include <liblzf/lzf.h>
@@ -29,15 +29,13 @@ int64_t signed_little_endian(BytesView bytes) {
 }
 
 uint64_t Input::checksum() {
-  const auto* from = reinterpret_cast<const unsigned char*>(buffer_.data()) + summed_;
-  // ISA-L inverts the sum before and after, and Redis does not.
-  checksum_ = ~crc64_jones_refl(~checksum_, from, read_ - summed_);
+  checksum_ = checksum_of(BytesView(buffer_).substr(summed_, read_ - summed_), checksum_);
   summed_ = read_;
   return checksum_;
 }
 
 Result<Bytes> Input::raw(uint64_t size) {
-  if (size > string_bytes_max) return damaged("a string is longer than Redis allows");
+  if (size > string_bytes_max_) return damaged("a string is longer than Redis allows");
   Bytes bytes;
   while (bytes.size() < size) {
     if (read_ == buffer_.size()) {
@@ -88,7 +86,7 @@ Result<Bytes> Input::encoded_string(uint64_t first_byte) {
   TRY(const uint64_t compressed_size, length());
   TRY(const uint64_t size, length());
   TRY(const Bytes compressed, raw(compressed_size));
-  if (size == 0 || size > std::min(string_bytes_max, compressed_size * lzf_ratio_max))
+  if (size == 0 || size > std::min(string_bytes_max_, compressed_size * lzf_ratio_max))
     return damaged("a compressed string has an impossible length");
   Bytes bytes(size, '\0');
   const unsigned decompressed = lzf_decompress(compressed.data(), static_cast<unsigned>(compressed.size()),

@@ -1,7 +1,7 @@
 // Reads the value of a stream from an RDB file. Pure.
 #pragma once
 
-#include "services/keys/cli/rdb_reader.h"
+#include "services/keys/rdb/rdb_reader.h"
 
 namespace asterism::rdb {
 

@@ -1,6 +1,8 @@
-#include "services/keys/cli/rdb_packed.h"
+#include "services/keys/rdb/rdb_packed.h"
 
-#include "services/keys/cli/rdb_input.h"
+#include "engine/base/work.h"
+#include "services/keys/rdb/rdb_format.h"
+#include "services/keys/rdb/rdb_input.h"
 
 namespace asterism::rdb {
 
@@ -22,6 +24,7 @@ Result<Elements> unpack_to_end(ByteReader& in, size_t count, const std::function
   for (uint8_t first = in.u8(); first != end_of_packed && !in.failed(); first = in.u8()) {
     if (elements.size() == packed_elements_max) return too_many_elements();
     elements.push_back(next(first));
+    spend_work(1);
   }
   if (in.failed() || !in.at_end()) return damaged("a packed value is malformed");
   if (count != uncounted && count != elements.size()) return damaged("a packed value has a wrong count");
@@ -41,14 +44,6 @@ Bytes listpack_element(ByteReader& in, uint8_t first) {
   if (first == 0xf4) return packed_integer(in, 8);
   in.fail();
   return {};
-}
-
-/// An element's size is repeated behind it, in this many bytes.
-size_t listpack_trailer_bytes(size_t size) {
-  if (size <= 127) return 1;
-  if (size < 16'383) return 2;
-  if (size < 2'097'151) return 3;
-  return size < 268'435'455 ? 4 : 5;
 }
 
 Bytes ziplist_element(ByteReader& in) {

@@ -1,4 +1,4 @@
-#include "services/keys/cli/rdb_reader.h"
+#include "services/keys/rdb/rdb_reader.h"
 
 #include "engine/base/assert.h"
 
@@ -22,6 +22,7 @@ class CheckingSink final : public rdb::Sink {
     return {};
   }
   Status skip_key(const rdb::Key&, const std::string& reason) override { return skip_other(reason); }
+  Status add_library(BytesView code) override { return skip_other(std::string(code)); }
   Status skip_other(const std::string& what) override {
     ASSERT(!is_in_key_);
     return note(what);

@@ -1,4 +1,4 @@
-#include "services/keys/cli/rdb_stream.h"
+#include "services/keys/rdb/rdb_stream.h"
 
 #include <map>
 #include <span>

@@ -1,4 +1,4 @@
-#include "services/keys/cli/rdb_reader.h"
+#include "services/keys/rdb/rdb_reader.h"
 
 #include <fmt/ranges.h>
 #include <gmock/gmock.h>
@@ -23,6 +23,7 @@ class Transcript final : public Sink {
   }
   Status end() override { return {}; }
   Status skip_key(const Key& key, const std::string& reason) override { return note(key.name + ": " + reason); }
+  Status add_library(BytesView code) override { return note(Bytes(code)); }
   Status skip_other(const std::string& what) override { return note(what); }
 
   std::vector<std::string> lines;
@@ -169,7 +170,7 @@ TEST(RdbReader, NamesWhatNoCommandRebuildsAndGoesOn) {
                                     key_of(24, earliest + hex("01 05 0161 0162")) +
                                     key_of(25, earliest + listpack_of({"a", "b", "0"})) + key_of(0, sized("v")))),
               ElementsAre("k: its type ReJSON-RL belongs to a module", "data of the module ReJSON-RL",
-                          "the function library lib", HasSubstr("HEXPIRE"), HasSubstr("HEXPIRE"), "0/k", "APPEND v"));
+                          "#!lua name=lib\ncode", HasSubstr("HEXPIRE"), HasSubstr("HEXPIRE"), "0/k", "APPEND v"));
 }
 
 TEST(RdbReader, RefusesOtherFilesAndVersions) {

@@ -18,11 +18,11 @@ std::unexpected<Error> damaged(std::string_view what);
 /// Errors of all calls: corrupt; those of the source. Memory is allocated only for bytes that have arrived.
 class Input {
  public:
-  /// Redis's own limit.
-  static constexpr uint64_t string_bytes_max = 512 << 20;
+  static constexpr uint64_t redis_string_bytes_max = 512 << 20;
   static constexpr size_t piece_bytes_max = 256 << 10;
 
-  explicit Input(Source source) : source_(std::move(source)) {}
+  explicit Input(Source source, uint64_t string_bytes_max = redis_string_bytes_max)
+      : source_(std::move(source)), string_bytes_max_(string_bytes_max) {}
 
   Result<Bytes> raw(uint64_t size);
   /// Of 1 to 8 bytes.
@@ -42,6 +42,7 @@ class Input {
   Result<Bytes> encoded_string(uint64_t first_byte);
 
   Source source_;
+  uint64_t string_bytes_max_;
   Bytes buffer_;
   size_t read_ = 0, summed_ = 0;  // of the buffer
   uint64_t checksum_ = 0;

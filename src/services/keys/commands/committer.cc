@@ -1,0 +1,111 @@
+#include "services/keys/commands/committer.h"
+
+#include "engine/base/hash.h"
+#include "services/keys/commands/channels.h"
+#include "services/keys/commands/events.h"
+#include "services/keys/commands/eviction.h"
+#include "services/keys/store/layout.h"
+
+namespace asterism::keys {
+
+constexpr size_t announced_at_once = 16, evicted_at_once = 4;
+
+Status Committer::store(Keyspace& keys) {
+  if (keys.head.version == head_.version) return {};
+  if (keys.head.settings.bytes_max != 0) TRY_STATUS(keys.count_changed_bytes());
+  TRY_STATUS(keys.draft.apply_to(map_));
+  head_ = keys.head;
+  counts.expired += keys.counts.expired;
+  for (const Bytes& subject : keys.subjects) notify_(subject);
+  return {};
+}
+
+Status Committer::commit(Keyspace& keys) {
+  TRY_STATUS(store(keys));
+  return head_.settings.notes_changes() ? announce(keys) : Status();
+}
+
+/// With budgets of their own, so that the subscribers' patterns make no command fail, nor expiry.
+Status Committer::announce(const Keyspace& committed) {
+  if (committed.has_replaced_database && head_.settings.is_tracked) {
+    Keyspace keys(map_, head_, committed.now_ms);
+    TRY_STATUS(channels::invalidate(keys, {}));
+    TRY_STATUS(store(keys));
+  }
+  for (std::span rest = committed.changes; !rest.empty();) {
+    const std::span some = rest.first(std::min(rest.size(), announced_at_once));
+    rest = rest.subspan(some.size());
+    Keyspace keys(map_, head_, committed.now_ms);
+    const Status published = events::publish(keys, some);
+    // The remaining events would be as costly, and are lost too.
+    if (!published && published.error().code == ErrorCode::too_large) break;
+    TRY_STATUS(published);
+    keys.draft.budget.report_work();
+    TRY_STATUS(store(keys));
+  }
+  return {};
+}
+
+Status Committer::commit_within_limit(Keyspace& keys) {
+  const uint64_t bytes_max = head_.settings.bytes_max;
+  if (bytes_max == 0) return commit(keys);
+  Keyspace before(map_, head_, keys.now_ms);
+  TRY(const uint64_t used, head_.stored_bytes > bytes_max ? eviction::used_bytes(before) : 0);
+  TRY_STATUS(commit(keys));
+  // After maxmemory was lowered, the leader evicts what was too much before.
+  return make_room(std::max(bytes_max, used), keys.now_ms);
+}
+
+Result<bool> Committer::exceeds(uint64_t bytes, uint64_t now_ms) const {
+  if (head_.stored_bytes <= bytes) return false;
+  Keyspace keys(map_, head_, now_ms);
+  TRY(const uint64_t used, eviction::used_bytes(keys));
+  return used > bytes;
+}
+
+Status Committer::make_room(uint64_t bytes, uint64_t now_ms) {
+  while (true) {
+    TRY(const bool is_full, exceeds(bytes, now_ms));
+    if (!is_full) return {};
+    const uint64_t version = head_.version;
+    Keyspace keys(map_, head_, now_ms);
+    if (head_.has_garbage() || keys.has_passed(head_.first_expiry_ms)) {
+      TRY_STATUS(keys.tidy(true));
+      TRY_STATUS(commit(keys));
+    } else if (eviction::evictable_keys(head_) > 0) {
+      const uint64_t chance = xxh3(BytesView(), version);
+      eviction::Hand hand{.database = static_cast<uint32_t>(chance % databases),
+                          .order = chance / databases % layout::first_order_of(resp::slots)};
+      TRY(const proto::Victims victims, eviction::choose(keys, evicted_at_once, hand, nullptr));
+      TRY_STATUS(evict_down_to(bytes, victims, now_ms));
+    }
+    if (head_.version == version) return {};
+  }
+}
+
+Status Committer::evict(const proto::Victims& victims, uint64_t now_ms) {
+  // The settings may have changed since the victims were chosen.
+  if (head_.settings.bytes_max == 0 || head_.settings.policy == EvictionPolicy::none) return {};
+  return evict_down_to(eviction::low_bytes(head_.settings), victims, now_ms);
+}
+
+Status Committer::evict_down_to(uint64_t bytes, const proto::Victims& victims, uint64_t now_ms) {
+  for (const proto::Watched& victim : victims.keys()) {
+    TRY(const bool is_full, exceeds(bytes, now_ms));
+    // The pages of a large key count until they are removed.
+    if (!is_full || head_.has_garbage()) break;
+    Keyspace keys(map_, head_, now_ms);
+    TRY(Key key, keys.open(victim.database() % databases, victim.name()));
+    const bool is_allowed = key.expiry_ms != 0 || !head_.settings.evicts_only_expiring();
+    if (key.exists() && key.version() == victim.version() && is_allowed) {
+      TRY_STATUS(keys.remove_for(key, {'e', "evicted"}));
+      ++counts.evicted;
+      if (uses != nullptr) uses->forget(victim.database(), victim.name());
+    }
+    keys.draft.budget.report_work();
+    TRY_STATUS(commit(keys));
+  }
+  return {};
+}
+
+}  // namespace asterism::keys

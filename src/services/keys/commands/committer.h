@@ -1,0 +1,39 @@
+// Stores the changes of a Keyspace, and does what follows from them: it counts their bytes, publishes their events, and
+// evicts. Pure.
+#pragma once
+
+#include "services/keys/keys.pb.h"
+#include "services/keys/store/keyspace.h"
+
+namespace asterism::keys {
+
+/// Errors of all calls: corrupt, io.
+class Committer {
+ public:
+  /// `notify` gets the subjects that blocked clients and subscribers wait for. The references must outlive it.
+  Committer(OrderedMap& map, Head& head, std::function<void(BytesView)> notify)
+      : map_(map), head_(head), notify_(std::move(notify)) {}
+
+  Status commit(Keyspace& keys);
+  /// The same for a client's command. If that has grown the group beyond maxmemory, as much is evicted.
+  Status commit_within_limit(Keyspace& keys);
+  /// Evicts those that have not changed since they were chosen, until the group has eviction::low_bytes().
+  Status evict(const proto::Victims& victims, uint64_t now_ms);
+
+  /// No part of the replicated state.
+  KeyCounts counts;
+  KeyUses* uses = nullptr;
+
+ private:
+  Status store(Keyspace& keys);
+  Status announce(const Keyspace& committed);
+  Result<bool> exceeds(uint64_t bytes, uint64_t now_ms) const;
+  Status evict_down_to(uint64_t bytes, const proto::Victims& victims, uint64_t now_ms);
+  Status make_room(uint64_t bytes, uint64_t now_ms);
+
+  OrderedMap& map_;
+  Head& head_;
+  const std::function<void(BytesView)> notify_;
+};
+
+}  // namespace asterism::keys

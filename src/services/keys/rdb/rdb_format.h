@@ -1,0 +1,37 @@
+// The numbers of Redis's RDB format, which its snapshots and the payloads of DUMP share. Pure.
+#pragma once
+
+#include <cstdint>
+
+#include "engine/base/bytes.h"
+
+namespace asterism::rdb {
+
+/// That of Redis 7.4. Valkey 8 writes 11.
+inline constexpr int64_t version_max = 12;
+/// What is written: the first unless there is a stream or a function. They are those of Redis 2.6 and 7.0.
+inline constexpr uint16_t plain_version = 6, full_version = 10;
+
+/// The byte that begins a record: the type and encoding of a key's value, or an opcode.
+namespace record {
+inline constexpr uint8_t string = 0, list = 1, set = 2, zset_text_scores = 3, hash = 4, zset = 5, module = 7;
+inline constexpr uint8_t hash_zipmap = 9, list_ziplist = 10, set_intset = 11, zset_ziplist = 12, hash_ziplist = 13;
+inline constexpr uint8_t list_of_ziplists = 14, stream_1 = 15, hash_listpack = 16, zset_listpack = 17;
+inline constexpr uint8_t list_of_listpacks = 18, stream_2 = 19, set_listpack = 20, stream_3 = 21;
+inline constexpr uint8_t expiring_hash = 24, expiring_hash_listpack = 25;
+inline constexpr uint8_t slot_info = 244, function = 245, module_data = 247, idle_time = 248, frequency = 249;
+inline constexpr uint8_t auxiliary = 250, sizes = 251, expiry_ms = 252, expiry_s = 253, select = 254, end = 255;
+}  // namespace record
+
+/// A listpack repeats the size of an element behind it, in this many bytes.
+inline size_t listpack_trailer_bytes(size_t size) {
+  if (size <= 127) return 1;
+  if (size < 16'383) return 2;
+  if (size < 2'097'151) return 3;
+  return size < 268'435'455 ? 4 : 5;
+}
+
+/// Redis's CRC-64 of these bytes behind those that have the checksum `before`.
+uint64_t checksum_of(BytesView bytes, uint64_t before = 0);
+
+}  // namespace asterism::rdb

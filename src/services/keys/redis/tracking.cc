@@ -1,0 +1,120 @@
+#include "services/keys/redis/tracking.h"
+
+#include "services/keys/commands/table.h"
+#include "services/keys/redis/client.h"
+
+namespace asterism::keys {
+
+/// No client has this id.
+constexpr uint64_t tracking_subscriber = 0;
+constexpr size_t tracked_name_bytes = 128, reader_bytes = 48, held_invalidations_bytes_max = 1 << 20;
+
+static std::span<const Bytes> name_of_invalidations() {
+  static const Bytes name;
+  return {&name, 1};
+}
+
+Task<Status> Tracking::start(Client& client) {
+  clients_.try_emplace(client.id, Tracked{&client});
+  return subscribers_.add(tracking_subscriber, *this, ChannelKind::invalidations, name_of_invalidations());
+}
+
+void Tracking::stop(Client& client) {
+  client.tracking.reset();
+  if (clients_.erase(client.id) == 0 || !clients_.empty()) return;
+  readers_.clear();
+  bytes_ = 0;
+  (void)subscribers_.remove(tracking_subscriber, ChannelKind::invalidations, name_of_invalidations());
+}
+
+void Tracking::note_reads(Client& client, const Calls& calls) {
+  using enum TrackingOptions::Reads;
+  const TrackingOptions::Reads reads = client.tracking->reads;
+  const bool has_opted = std::exchange(client.tracking->has_opted, false);
+  clients_.at(client.id).held.emplace();
+  if (reads == broadcast || (reads == opt_in && !has_opted)) return;
+  const size_t left_out = reads != opt_out || !has_opted ? 0 : calls.is_transaction ? calls.requests.size() : 1;
+  std::vector<BytesView> arguments;
+  for (const BytesView request : calls.requests | std::views::drop(left_out)) {
+    resp::unpack(request, arguments);
+    const Command* command = find_command(arguments[0]);
+    if (command == nullptr || !command->has(flag::reads) || !command->check_arity(arguments)) continue;
+    for (const BytesView name : command->keys_in(arguments)) remember(name, client.id);
+  }
+}
+
+void Tracking::remember(BytesView name, uint64_t client) {
+  auto readers = readers_.find(name);
+  if (readers == readers_.end()) {
+    readers = readers_.try_emplace(Bytes(name)).first;
+    bytes_ += name.size() + tracked_name_bytes;
+  }
+  bytes_ += readers->second.insert(client).second ? reader_bytes : 0;
+  while (bytes_ > names_bytes_max) invalidate(Bytes(readers_.begin()->first));
+}
+
+void Tracking::invalidate(BytesView name) {
+  const auto readers = readers_.find(name);
+  if (readers == readers_.end()) return;
+  for (const uint64_t id : readers->second)
+    if (const auto tracked = clients_.find(id); tracked != clients_.end()) tell(tracked->second, {&name, 1});
+  bytes_ -= name.size() + tracked_name_bytes + readers->second.size() * reader_bytes;
+  readers_.erase(readers);
+}
+
+void Tracking::deliver(const proto::Message& message, std::optional<BytesView>) {
+  std::vector<BytesView> names;
+  resp::unpack(message.payload(), names);
+  if (names.empty()) {
+    readers_.clear();
+    bytes_ = 0;
+  }
+  for (const BytesView name : names) invalidate(name);
+  for (auto& [id, tracked] : clients_) {
+    const std::set<Bytes>& prefixes = tracked.client->tracking->prefixes;
+    if (names.empty()) tell(tracked, {});
+    if (prefixes.empty()) continue;
+    std::map<BytesView, std::vector<BytesView>> by_prefix;
+    // No prefix begins with another, so only the last one before the name can fit.
+    for (const BytesView name : names)
+      if (const auto behind = prefixes.upper_bound(Bytes(name));
+          behind != prefixes.begin() && name.starts_with(*std::prev(behind)))
+        by_prefix[*std::prev(behind)].push_back(name);
+    for (const auto& [prefix, fitting] : by_prefix) tell(tracked, fitting);
+  }
+}
+
+void Tracking::tell(Tracked& tracked, std::span<const BytesView> names) {
+  Client& client = *tracked.client;
+  const uint64_t redirect = client.tracking->redirect;
+  const auto target = all_clients_.find(redirect != 0 ? redirect : client.id);
+  Client& to = target != all_clients_.end() ? *target->second : client;
+  const bool is_resp3 = to.protocol == resp::Protocol::resp3, is_broken = target == all_clients_.end();
+  // RESP2 has pushes only for a subscriber.
+  if (!is_resp3 && (is_broken || redirect == 0 || to.subscription_count() == 0)) return;
+  const bool is_held = tracked.held && &to == &client;
+  resp::Reply out(is_held ? *tracked.held : to.link.output(), to.protocol);
+  out.push(is_resp3 ? 2 : 3);
+  if (!is_resp3) out.bulk("message");
+  out.bulk(is_broken ? "tracking-redir-broken" : is_resp3 ? "invalidate" : "__redis__:invalidate");
+  if (is_broken) {
+    out.count(redirect);
+  } else {
+    names.empty() ? out.null() : out.array(names.size());
+    for (const BytesView name : names) out.bulk(name);
+  }
+  if (!is_held) return to.link.flush_or_drop();
+  if (tracked.held->size() <= held_invalidations_bytes_max) return;
+  tracked.held->clear();
+  tell(tracked, {});
+}
+
+void Tracking::send_held(Client& client) {
+  if (const auto held = std::exchange(clients_.at(client.id).held, std::nullopt)) client.link.output() += *held;
+}
+
+void Tracking::lose() {
+  for (const auto& [id, tracked] : clients_) tracked.client->link.close();
+}
+
+}  // namespace asterism::keys

@@ -1,0 +1,61 @@
+// CLIENT TRACKING for the clients of one node. While it has any, the node gets the names of all changed keys, and tells
+// those clients that have read them.
+#pragma once
+
+#include "services/keys/redis/subscribers.h"
+
+namespace asterism::keys {
+
+class Client;
+
+struct TrackingOptions {
+  enum class Reads : uint8_t { all, opt_in, opt_out, broadcast };
+
+  Reads reads = Reads::all;
+  std::set<Bytes> prefixes{};  // of a broadcast; the empty one stands for all keys
+  uint64_t redirect = 0;       // the client that gets the invalidations; 0: itself
+  bool is_noloop = false;      // has no effect: the log does not say who has written
+  /// CLIENT CACHING has turned the default around, for the next command or transaction.
+  bool has_opted = false;
+};
+
+/// Used by one core. The arguments must outlive it.
+class Tracking final : Subscriber {
+ public:
+  /// Of the names that clients have read. Beyond it some are invalidated early.
+  static constexpr size_t names_bytes_max = 16 << 20;
+
+  Tracking(Subscribers& subscribers, const std::map<uint64_t, Client*>& clients)
+      : subscribers_(subscribers), all_clients_(clients) {}
+
+  /// The client has options. Changes that are committed after this call reach it. Errors: those of Subscribers::add().
+  Task<Status> start(Client& client);
+  void stop(Client& client);
+  /// Before the calls are sent. Their client's invalidations wait for send_held(), since one that overtook the reply
+  /// would leave a stale value in its cache.
+  void note_reads(Client& client, const Calls& calls);
+  void send_held(Client& client);
+
+  size_t clients() const { return clients_.size(); }
+
+ private:
+  struct Tracked {
+    Client* client;
+    std::optional<Bytes> held{};
+  };
+
+  void deliver(const proto::Message& message, std::optional<BytesView>) override;
+  void lose() override;
+  void remember(BytesView name, uint64_t client);
+  void invalidate(BytesView name);
+  /// No names: all keys.
+  void tell(Tracked& tracked, std::span<const BytesView> names);
+
+  Subscribers& subscribers_;
+  const std::map<uint64_t, Client*>& all_clients_;
+  std::map<uint64_t, Tracked> clients_;
+  std::map<Bytes, std::set<uint64_t>, std::less<>> readers_;
+  size_t bytes_ = 0;
+};
+
+}  // namespace asterism::keys
