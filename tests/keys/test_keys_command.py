@@ -5,7 +5,6 @@ import os
 import pty
 import random
 import select
-import shutil
 import subprocess
 
 import pytest
@@ -13,17 +12,17 @@ import redis
 import requests
 from redis.cluster import RedisCluster
 
-from cluster import ASTERISM, OTHER_PORT_OFFSET, Cluster, answers, wait_until
+from cluster import ASTERISM, OTHER_PORT_OFFSET, Cluster, wait_until
+from keys import REAL_PORT, real_redis, redis_cli
 
 PASSWORD = "p@ss/word"
-SOURCE_PORT = OTHER_PORT_OFFSET + 6378
-SOURCE_URL = f"redis://:p%40ss%2Fword@127.0.0.1:{SOURCE_PORT}"
+SOURCE_URL = f"redis://:p%40ss%2Fword@127.0.0.1:{REAL_PORT}"
 
 
 def keys(cluster, *words, stdin=b"", code=0):
     """What it prints: on standard output, or on standard error if it is to fail."""
     words = [str(word) for word in words]
-    at = 1 if words[:1] in (["scan"], ["status"], ["import"]) else 0
+    at = 1 if words[:1] in (["scan"], ["status"], ["import"], ["export"]) else 0
     where = [] if "--server" in words else ["--data", str(cluster.data)]
     done = subprocess.run([ASTERISM, "keys", *words[:at], *where, *words[at:]], input=stdin, capture_output=True, timeout=120)
     assert done.returncode == code, done
@@ -40,23 +39,16 @@ def own(cluster, database=0):
 
 
 def real(database=0):
-    return redis.Redis("127.0.0.1", SOURCE_PORT, database, PASSWORD)
+    return redis.Redis("127.0.0.1", REAL_PORT, database, PASSWORD)
 
 
 @pytest.fixture
 def source(tmp_path, cluster):
     """An empty Redis, whose file is the result, and an empty standalone server."""
-    # Debian's redis-server is a link to this program of redis-tools, and its package would start a service.
-    (tmp_path / "redis-server").symlink_to(shutil.which("redis-check-rdb"))
-    with subprocess.Popen([tmp_path / "redis-server", "--bind", "127.0.0.1", "--port", str(SOURCE_PORT), "--dir", tmp_path,
-                           "--save", "", "--requirepass", PASSWORD, "--repl-diskless-sync-delay", "0"],
-                          stdout=subprocess.DEVNULL) as server:
-        try:
-            wait_until(lambda: answers("127.0.0.1", SOURCE_PORT), 20, "Redis")
-            own(cluster).flushall()
-            yield tmp_path / "dump.rdb"
-        finally:
-            server.kill()
+    with real_redis(tmp_path, "--requirepass", PASSWORD, "--repl-diskless-sync-delay", "0"):
+        own(cluster).flushall()
+        own(cluster).function_flush()
+        yield tmp_path / "dump.rdb"
 
 
 def stream_of(client, name):
@@ -229,12 +221,59 @@ def test_what_is_not_imported_is_named(cluster, source):
     real().xreadgroup("group", "ada", {"trimmed": ">"})
     real().xdel("trimmed", "1-1")
     real().config_set("repl-diskless-sync", "no")
-    done = subprocess.run([ASTERISM, "keys", "import", f"redis://127.0.0.1:{SOURCE_PORT}", "--json", "--data", cluster.data],
+    done = subprocess.run([ASTERISM, "keys", "import", f"redis://127.0.0.1:{REAL_PORT}", "--json", "--data", cluster.data],
                           env={**os.environ, "REDISCLI_AUTH": PASSWORD}, capture_output=True, timeout=120)
     assert done.returncode == 1 and json.loads(done.stdout) == {
-        "imported": 1, "existing": 0, "expired": 0, "dropped_pending": 1, "left_out": 2,
-        "reasons": ["the function library shop", "the key too large of database 0: one of its members is larger than 14 MiB"]}
-    assert own(cluster).keys() == [b"trimmed"]
+        "imported": 1, "existing": 0, "expired": 0, "dropped_pending": 1, "left_out": 1,
+        "reasons": ["the key too large of database 0: one of its members is larger than 14 MiB"]}
+    assert own(cluster).keys() == [b"trimmed"] and own(cluster).fcall("one", 0) == 1
+
+
+@pytest.mark.parametrize("tool", ["export", "redis-cli"])
+def test_redis_loads_what_is_exported(cluster, tmp_path, tool):
+    own(cluster).flushall()
+    own(cluster).function_flush()
+    fill_with_every_encoding(own(cluster))
+    own(cluster).function_load("#!lua name=shop\nredis.register_function('one', function() return 1 end)")
+    own(cluster).xadd("large entries", {"a": os.urandom(70_000), "b": "x" * 200})
+    own(cluster, 7).mset({f"key {number}": number for number in range(3000)})
+    own(cluster, 7).setrange("longer than a reply", 20 << 20, "end")
+    if tool == "export":
+        assert json.loads(keys(cluster, "export", tmp_path / "dump.rdb", "--json")) == {"exported": 3019, "rdb_version": 10}
+    else:
+        redis_cli(cluster, 2, "--rdb", tmp_path / "dump.rdb", check=True)
+    with real_redis(tmp_path, "--requirepass", PASSWORD, "--sanitize-dump-payload", "yes"):
+        wait_until(lambda: not real().info("persistence")["loading"], 20, "the file to be loaded")
+        assert real(7).getdel("longer than a reply") == bytes(20 << 20) + b"end" and own(cluster, 7).delete("longer than a reply")
+        assert content(real()) == content(own(cluster)) and real().fcall("one", 0) == 1
+        assert real(7).dbsize() == 3000 and real(7).get("key 2999") == b"2999"
+
+
+def test_an_export_has_the_oldest_version_and_moves_keys_into_the_slots(cluster, tmp_path):
+    own(cluster).flushall()
+    own(cluster).function_flush()
+    slots = RedisCluster(cluster.nodes[0]["address"], cluster.nodes[0]["redis_cluster"])
+    slots.flushall()
+    own(cluster).mset({f"key {number}": number for number in range(500)})
+    assert "500 keys exported" in keys(cluster, "export", tmp_path / "plain.rdb")
+    assert (tmp_path / "plain.rdb").read_bytes().startswith(b"REDIS0006")
+    assert "exists" in keys(cluster, "export", tmp_path / "plain.rdb", code=1)
+    keys(cluster, "import", tmp_path / "plain.rdb", "--cluster")
+    assert "500 keys exported" in keys(cluster, "export", tmp_path / "dump.rdb", "--cluster")
+    with real_redis(tmp_path, "--requirepass", PASSWORD):
+        wait_until(lambda: not real().info("persistence")["loading"], 20, "the file to be loaded")
+        assert content(real()) == content(own(cluster))
+    slots.flushall()
+
+
+def test_payloads_of_dump_pass_both_ways(cluster, source):
+    fill_with_every_encoding(real())
+    real().config_set("sanitize-dump-payload", "yes")
+    for name in real().keys():
+        expiry = max(0, real().execute_command("PEXPIRETIME", name))
+        assert own(cluster).restore(name, expiry, real().dump(name), absttl=True)
+        assert real(1).restore(name, expiry, own(cluster).dump(name), absttl=True)
+    assert content(own(cluster)) == content(real()) == content(real(1))
 
 
 def test_a_bad_source_imports_nothing(cluster, source):
@@ -243,13 +282,19 @@ def test_a_bad_source_imports_nothing(cluster, source):
     source.write_bytes(source.read_bytes().replace(b"hello", b"jello"))
     assert "checksum is wrong. Nothing was imported" in keys(cluster, "import", source, code=1)
     assert "missing.rdb" in keys(cluster, "import", source.with_name("missing.rdb"), code=1)
-    assert "wants a password" in keys(cluster, "import", f"redis://127.0.0.1:{SOURCE_PORT}", code=1)
-    refused = keys(cluster, "import", f"redis://ada:guess@127.0.0.1:{SOURCE_PORT}", code=1)
+    assert "wants a password" in keys(cluster, "import", f"redis://127.0.0.1:{REAL_PORT}", code=1)
+    refused = keys(cluster, "import", f"redis://ada:guess@127.0.0.1:{REAL_PORT}", code=1)
     assert "refuses the login" in refused and "guess" not in refused
     assert "with --db" in keys(cluster, "import", SOURCE_URL + "/1", code=1)
     real().execute_command("ACL", "SETUSER", "default", "-sync")
     assert "import a backup as an RDB file" in keys(cluster, "import", SOURCE_URL, code=1)
     assert own(cluster).dbsize() == 0
+
+
+def test_a_piped_scan_has_one_line_for_each_key_and_no_control_character(cluster):
+    own(cluster, 9).set("piped\x1b[2J\r\nä", 1)
+    assert keys(cluster, "scan", "piped*", "--db", 9) == "piped\\x1b[2J\\r\\nä\n"
+    own(cluster, 9).flushdb()
 
 
 def test_a_role_has_only_its_rights(tmp_path):
@@ -279,8 +324,3 @@ def test_status_shows_replicas_that_do_not_answer_and_lost_majorities(cluster):
     wait_until(lambda: f"n{first + 1} (no answer)" in keys(cluster, "status"), 20, "the killed replica")
     cluster.kill(second)
     wait_until(lambda: "error" in standalone(), 20, "the lost majority")
-
-
-def test_a_piped_scan_has_one_line_for_each_key_and_no_control_character(cluster):
-    own(cluster, 9).set("piped\x1b[2J\r\nä", 1)
-    assert keys(cluster, "scan", "piped*", "--db", 9) == "piped\\x1b[2J\\r\\nä\n"

@@ -233,7 +233,17 @@ def test_clients_log_in_as_roles_over_tls(tmp_path):
         for refused in (lambda: grace.set("a", 2), lambda: grace.publish("news", "x"), lambda: grace.move("a", 1)):
             with pytest.raises(redis.exceptions.NoPermissionError):
                 refused()
-        statement("GRANT MODIFY ON DATABASE '0' TO grace; GRANT MODIFY ON ALL CHANNELS TO grace")
+        statement("GRANT MODIFY ON DATABASE '0' TO grace; GRANT MODIFY ON ALL CHANNELS TO grace; "
+                  "GRANT SELECT ON ALL CHANNELS TO grace")
+        for words in ("CONFIG SET maxmemory 1", "SLOWLOG GET", "MONITOR", "CLIENT TRACKING ON BCAST", "FUNCTION DELETE shop"):
+            with pytest.raises(redis.exceptions.NoPermissionError):
+                grace.execute_command(*words.split())
+        assert admin.config_set("notify-keyspace-events", "E$") and grace.config_set("notify-keyspace-events", "$E")
+        events = grace.pubsub()
+        events.psubscribe("__keyevent@*")
+        assert next_message(events)["type"] == "psubscribe"
+        assert login(username="admin", password="lovelace-1815", db=1).set("secret", 1) and admin.set("open", 1)
+        assert next_message(events)["data"] == b"open"
         assert grace.set("a", 2) and grace.publish("news", "x") == 0
         statement("DROP ROLE grace")
         with pytest.raises(redis.RedisError):

@@ -1,11 +1,31 @@
 """Clients of Redis's protocol: Debian's redis-py and redis-cli, and a raw connection."""
 
+import contextlib
+import shutil
 import socket
 import subprocess
 
 import redis
 
-from cluster import is_alive, wait_until
+from cluster import OTHER_PORT_OFFSET, answers, is_alive, wait_until
+
+REAL_PORT = OTHER_PORT_OFFSET + 6378
+
+
+@contextlib.contextmanager
+def real_redis(folder, *options):
+    """Debian's Redis on REAL_PORT, with the folder's dump.rdb."""
+    # Debian's redis-server is a link to this program of redis-tools, and its package would start a service.
+    program = folder / "redis-server"
+    if not program.exists():
+        program.symlink_to(shutil.which("redis-check-rdb"))
+    with subprocess.Popen([program, "--bind", "127.0.0.1", "--port", str(REAL_PORT), "--dir", folder, "--save", "", *options],
+                          stdout=subprocess.DEVNULL) as server:
+        try:
+            wait_until(lambda: answers("127.0.0.1", REAL_PORT), 20, "Redis")
+            yield
+        finally:
+            server.kill()
 
 
 def connect(cluster, node=0, port="redis", **options):

@@ -1,0 +1,208 @@
+"""Keys as a cache and a store of sessions: eviction, keyspace events, tracking, Sentinel, and one server on all nodes."""
+
+import collections
+import concurrent.futures
+import itertools
+import os
+import random
+import socket
+
+import pytest
+import redis
+
+from cluster import SENTINEL_PORT, Cluster, command, wait_until
+from keys import REAL_PORT, connect, connect_to_slots, primary, real_redis, wait_for_blocked
+
+
+@pytest.fixture
+def client(cluster):
+    first = connect(cluster)
+    first.flushall()
+    yield first
+    connect(cluster).execute_command("CONFIG", "SET", "maxmemory", 0, "maxmemory-policy", "noeviction", "notify-keyspace-events", "")
+
+
+def limit(client, size, policy):
+    client.execute_command("CONFIG", "SET", "maxmemory", size, "maxmemory-policy", policy)
+
+
+def fill(client, names, size=1000, **options):
+    pipeline = client.pipeline(transaction=False)
+    for name in names:
+        pipeline.set(name, os.urandom(size), **options)
+    return pipeline.execute()
+
+
+def next_message(subscriber):
+    return wait_until(lambda: subscriber.get_message(timeout=1), 30, "a message")
+
+
+@pytest.mark.parametrize("policy", ["allkeys-lru", "allkeys-random", "volatile-lfu", "volatile-ttl"])
+def test_a_cache_stays_within_maxmemory(cluster, client, policy):
+    limit(client, "1mb", policy)
+    fill(client, (f"kept {number}" for number in range(100)))
+    for first in range(0, 10_000, 500):
+        fill(client, range(first, first + 500), ex=3600)
+        assert client.info("memory")["used_memory"] <= 1 << 20
+    assert 850 < client.dbsize() < 1030 and connect(cluster, 2).config_get("maxmemory") == {"maxmemory": "1048576"}
+    assert (len(client.keys("kept *")) == 100) == policy.startswith("volatile")
+    assert command("verify", "--data", cluster.data).returncode == 0
+
+
+def test_without_eviction_a_full_server_takes_only_what_frees_room(client):
+    fill(client, range(200))
+    limit(client, "100kb", "noeviction")
+    with pytest.raises(redis.ResponseError, match="maxmemory"):
+        client.set("more", 1)
+    assert client.get(1) and client.delete(*range(150)) == 150 and client.set("more", 1)
+
+
+def test_the_slots_share_their_maxmemory(cluster):
+    node, slots = connect(cluster, 0, "redis_cluster"), connect_to_slots(cluster)
+    limit(node, "1mb", "allkeys-lru")
+    fill(slots, range(3000))
+    assert 800 < slots.dbsize(target_nodes=slots.PRIMARIES) < 1030
+    limit(node, 0, "noeviction")
+
+
+def hit_rate(client, names):
+    """Of the second half, with 20 clients' requests at a time."""
+    hits = []
+    for first in range(0, len(names), 20):
+        values = client.mget(names[first:first + 20])
+        fill(client, {name for name, value in zip(names[first:], values) if value is None}, 500)
+        hits += [value is not None for value in values]
+    return sum(hits[len(hits) // 2:]) / (len(hits) // 2)
+
+
+@pytest.mark.parametrize("policy", ["allkeys-lru", "allkeys-lfu"])
+def test_the_hit_rate_is_that_of_a_redis_with_as_many_keys(client, tmp_path, policy):
+    names = random.Random(1).choices(range(20_000), [1 / rank for rank in range(1, 20_001)], k=30_000)
+    limit(client, "1mb", policy)
+    ours, kept = hit_rate(client, names), client.dbsize()
+    with real_redis(tmp_path):
+        real = redis.Redis("127.0.0.1", REAL_PORT)
+        fill(real, range(-kept, 0), 500)
+        size = real.info("memory")["used_memory"]
+        limit(real, size, policy)
+        hit_rate(real, names[:5000])
+        # Redis also counts its buffers, which have grown now.
+        limit(real, size + (kept - real.dbsize()) * real.memory_usage(real.randomkey()), policy)
+        real.flushall()
+        theirs = hit_rate(real, names)
+        print(f"{policy}: {ours:.3f} with {kept} keys; Redis {theirs:.3f} with {real.dbsize()}")
+        assert abs(real.dbsize() - kept) < kept / 10 and ours > theirs - 0.05
+
+
+def test_events_have_no_gap_when_the_primary_is_killed(cluster, client):
+    client.config_set("notify-keyspace-events", "Egx$")
+    victim = primary(cluster)
+    writer = connect(cluster, (victim + 1) % 3)
+    with connect(cluster, (victim + 2) % 3).pubsub() as subscriber:
+        subscriber.subscribe("__keyevent@0__:set", "__keyevent@0__:expired")
+        assert [next_message(subscriber)["type"] for _ in range(2)] == ["subscribe"] * 2
+        for number in range(100):
+            writer.set(number, "session", px=300)
+            if number == 50:
+                cluster.kill(victim)
+        events = collections.defaultdict(list)
+        for message in (next_message(subscriber) for _ in range(200)):
+            events[message["channel"]].append(int(message["data"]))
+    cluster.start(victim)
+    assert events[b"__keyevent@0__:set"] == sorted(events[b"__keyevent@0__:expired"]) == list(range(100))
+
+
+def test_a_client_hears_once_of_a_change_to_what_it_has_read(cluster, client):
+    with socket.create_connection((cluster.nodes[1]["address"], cluster.nodes[1]["redis"]), 30) as connection:
+        lines = connection.makefile("rb")
+        connection.sendall(b"HELLO 3\r\nCLIENT TRACKING ON\r\nGET price\r\nECHO ready\r\n")
+        while lines.readline() != b"ready\r\n":
+            pass
+        client.mset({"other": 1, "price": 2})
+        client.set("price", 3)
+        client.flushall()
+        expected = b">2\r\n$10\r\ninvalidate\r\n*1\r\n$5\r\nprice\r\n>2\r\n$10\r\ninvalidate\r\n_\r\n"
+        assert lines.read(len(expected)) == expected
+
+
+def test_a_client_of_sentinel_follows_the_primary(cluster, client):
+    victim = primary(cluster)
+    addresses = [(node["address"], node["redis_sentinel"]) for node in cluster.nodes]
+    sentinel = redis.Sentinel(addresses, min_other_sentinels=2, socket_timeout=30)
+    master, old = sentinel.master_for("mymaster"), (cluster.nodes[victim]["address"], cluster.nodes[victim]["redis"])
+    assert sentinel.discover_master("mymaster") == old and master.incr("visits") == 1
+    other = connect(cluster, (victim + 1) % 3, "redis_sentinel")
+    assert other.sentinel_get_master_addr_by_name("shop") == (old[0].encode(), old[1])
+    with pytest.raises(redis.ResponseError, match="unknown command"):
+        other.get("visits")
+    with other.pubsub() as subscriber:
+        subscriber.psubscribe("*")
+        assert next_message(subscriber)["type"] == "psubscribe"
+        cluster.kill(victim)
+        switches = [next_message(subscriber)["data"].decode().split() for _ in range(2)]
+    assert [words[:3] for words in switches] == [[name, old[0], str(old[1])] for name in ("mymaster", "shop")]
+    wait_until(lambda: sentinel.discover_master("mymaster") != old, 30, "another master")
+    assert master.incr("visits") == 2
+    cluster.start(victim)
+
+
+def test_sentinels_port_is_off_where_it_is_taken_or_where_the_settings_do_not_name_it(tmp_path, cluster):
+    cluster = Cluster(tmp_path / "data", nodes=1, port_offset=cluster.port_offset + 500)
+    with socket.create_server(("127.0.0.1", SENTINEL_PORT + cluster.port_offset)), cluster:
+        assert cluster.nodes[0]["redis_sentinel"] is None and connect(cluster).set("a", 1)
+    with cluster:
+        assert connect(cluster, 0, "redis_sentinel").ping()
+    settings = cluster.data / "n1/node.toml"
+    settings.write_text("".join(line for line in settings.read_text().splitlines(True) if "sentinel" not in line))
+    with cluster:
+        assert cluster.nodes[0]["redis_sentinel"] is None
+        assert "redis_sentinel_port = 26379" in command("status", "--data", cluster.data).stdout
+
+
+@pytest.mark.parametrize("kind", ["list", "stream"])
+def test_workers_of_three_nodes_take_turns(cluster, client, kind):
+    client.xgroup_create("stream", "workers", mkstream=True)
+
+    def work(node):
+        own = connect(cluster, node)
+        for count in itertools.count():
+            job = own.brpop("list") if kind == "list" else own.xreadgroup("workers", node, {"stream": ">"}, 1, 0)
+            if "stop" in str(job):
+                return count
+
+    with concurrent.futures.ThreadPoolExecutor(3) as pool:
+        counts = pool.map(work, range(3))
+        for number, job in enumerate(["job"] * 90 + ["stop"] * 3):
+            # The last worker may still count as blocked, so its turn is awaited first.
+            wait_until(lambda: client.llen("list") == 0 and client.xinfo_groups("stream")[0]["lag"] == 0, 30, "a worker")
+            wait_for_blocked(client, min(3, 93 - number))
+            client.lpush("list", job) if kind == "list" else client.xadd("stream", {"job": job})
+        assert all(28 <= count <= 32 for count in counts)
+
+
+def test_clients_counters_and_commands_are_those_of_all_nodes(cluster, client):
+    worker = connect(cluster, 2, client_name="worker")
+    assert client.config_resetstat() and client.config_set("slowlog-log-slower-than", 0) and client.slowlog_reset()
+    with connect(cluster, 1).monitor() as monitor:
+        assert worker.set("line", "a\nb") and worker.mget("line", "missing") == [b"a\nb", None]
+        assert [monitor.next_command()["command"] for _ in range(3)][-1] == "MGET line missing"
+    assert client.config_set("slowlog-log-slower-than", 10_000)
+    assert b"MGET line missing" in [entry["command"] for entry in client.slowlog_get(100)]
+    told = client.info("all")
+    assert (told["cmdstat_mget"]["calls"], told["keyspace_hits"], told["keyspace_misses"]) == (1, 1, 1)
+    ids = [each["id"] for each in client.client_list() if each["name"] == "worker"]
+    assert ids == [str(worker.client_id())] and client.client_kill_filter(_id=ids[0]) == 1
+    wait_until(lambda: all(each["name"] != "worker" for each in client.client_list()), 10, "the end of the connection")
+
+
+def test_replies_can_be_turned_off(cluster, client):
+    with socket.create_connection((cluster.nodes[1]["address"], cluster.nodes[1]["redis"]), 30) as connection:
+        connection.sendall(b"CLIENT REPLY OFF\r\nINCR n\r\nNONSENSE\r\nCLIENT REPLY ON\r\n"
+                           b"CLIENT REPLY SKIP\r\nINCR n\r\nINCR n\r\nQUIT\r\n")
+        assert connection.makefile("rb").read() == b"+OK\r\n:3\r\n+OK\r\n"
+
+
+def test_a_scan_pages_a_hash_of_large_fields(client):
+    for number in range(100):
+        client.hset("pages", number, bytes(200_000))
+    assert sorted(int(field) for field, _ in client.hscan_iter("pages", count=10)) == list(range(100))
