@@ -17,6 +17,7 @@ services:
       - "127.0.0.1:4566:4566"      # SQS and SNS
       - "127.0.0.1:6379:6379"      # Redis
       - "127.0.0.1:6380:6380"      # Redis Cluster
+      - "127.0.0.1:26379:26379"    # Redis Sentinel
       - "127.0.0.1:2181:2181"      # ZooKeeper
       - "127.0.0.1:8020:8020"      # HDFS
       - "127.0.0.1:9866:9866"      # HDFS, contents of files
