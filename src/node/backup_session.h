@@ -23,8 +23,8 @@ class BackupSession final : public BackupWriter, public BackupReader {
     Bytes sha256;
   };
 
-  explicit BackupSession(Executor& executor, std::vector<TopicCut> earlier_cuts = {})
-      : executor_(executor), earlier_cuts_(std::move(earlier_cuts)), tasks_(executor) {}
+  explicit BackupSession(Executor& executor, std::vector<BackupHint> earlier_hints = {})
+      : executor_(executor), earlier_hints_(std::move(earlier_hints)), tasks_(executor) {}
 
   /// Once. `call` writes to this session or reads from it.
   void start(Task<Status> call) { tasks_.spawn(run(std::move(call))); }
@@ -33,7 +33,7 @@ class BackupSession final : public BackupWriter, public BackupReader {
   const std::optional<Status>& outcome() const { return outcome_; }
   std::vector<std::string> take_lacking() { return std::exchange(lacking_, {}); }
   std::map<std::string, std::string> take_unreplicated() { return std::exchange(unreplicated_, {}); }
-  std::vector<TopicCut> take_cuts() { return std::exchange(cuts_, {}); }
+  std::vector<BackupHint> take_hints() { return std::exchange(hints_, {}); }
   std::vector<std::string> take_notes() { return std::exchange(notes_, {}); }
 
   /// The chunks of the latest offer().
@@ -48,8 +48,8 @@ class BackupSession final : public BackupWriter, public BackupReader {
   Task<Status> add(std::string_view item, BytesView value) override;
   void lacks(std::string what) override { lacking_.push_back(std::move(what)); }
   void has_no_replica(std::string id, std::string what) override { unreplicated_[std::move(id)] = std::move(what); }
-  void cut_topic(TopicCut cut) override { cuts_.push_back(std::move(cut)); }
-  const std::vector<TopicCut>& topic_cuts() const override { return earlier_cuts_; }
+  void add_hint(BackupHint hint) override { hints_.push_back(std::move(hint)); }
+  const std::vector<BackupHint>& hints() const override { return earlier_hints_; }
   Task<Result<std::optional<BackupRecord>>> next_head() override;
   Task<Result<std::optional<Bytes>>> next_content() override;
   void note(std::string words) override { notes_.push_back(std::move(words)); }
@@ -63,8 +63,8 @@ class BackupSession final : public BackupWriter, public BackupReader {
   Task<void> next_turn();
 
   Executor& executor_;
-  const std::vector<TopicCut> earlier_cuts_;
-  std::vector<TopicCut> cuts_;
+  const std::vector<BackupHint> earlier_hints_;
+  std::vector<BackupHint> hints_;
   BackupChunker chunker_;
   BackupDecoder decoder_;
   std::vector<Chunk> queued_;  // for the command

@@ -24,28 +24,29 @@ boost::json::object progress_of(const OpenRestores::Restore& restore) {
   return !bad && progress.is_object() ? std::move(progress.get_object()) : boost::json::object();
 }
 
-boost::json::array cuts_json(const std::vector<TopicCut>& cuts) {
+boost::json::array hints_json(const std::vector<BackupHint>& hints) {
   boost::json::array all;
-  for (const TopicCut& cut : cuts)
-    all.push_back(
-        {{"topic", cut.topic}, {"producer", cut.producer}, {"sequences", boost::json::value_from(cut.sequences)}});
+  for (const BackupHint& hint : hints)
+    all.push_back({{"service", hint.service}, {"item", hint.item}, {"numbers", boost::json::value_from(hint.numbers)}});
   return all;
 }
 
-std::vector<TopicCut> cuts_in(const boost::json::object& request) {
-  std::vector<TopicCut> cuts;
-  const boost::json::value* all = request.if_contains("cuts");
-  if (all == nullptr || !all->is_array()) return cuts;
+/// Those for the request's service.
+std::vector<BackupHint> hints_in(const boost::json::object& request) {
+  std::vector<BackupHint> hints;
+  const boost::json::value* all = request.if_contains("hints");
+  if (all == nullptr || !all->is_array()) return hints;
+  const std::string service = text_or_empty(request, "service");
   for (const boost::json::value& each : all->get_array()) {
-    const boost::json::value* sequences = each.is_object() ? each.get_object().if_contains("sequences") : nullptr;
-    if (sequences == nullptr || !sequences->is_array()) continue;
-    TopicCut& cut = cuts.emplace_back();
-    cut.topic = text_or_empty(each.get_object(), "topic");
-    cut.producer = number_or_zero(each.get_object(), "producer");
-    for (const boost::json::value& sequence : sequences->get_array())
-      cut.sequences.push_back(sequence.is_int64() ? static_cast<int32_t>(sequence.get_int64()) : 0);
+    const boost::json::value* numbers = each.is_object() ? each.get_object().if_contains("numbers") : nullptr;
+    if (numbers == nullptr || !numbers->is_array() || text_or_empty(each.get_object(), "service") != service) continue;
+    BackupHint& hint = hints.emplace_back();
+    hint.service = service;
+    hint.item = text_or_empty(each.get_object(), "item");
+    for (const boost::json::value& number : numbers->get_array())
+      hint.numbers.push_back(number.is_int64() ? number.get_int64() : 0);
   }
-  return cuts;
+  return hints;
 }
 
 }  // namespace
@@ -266,7 +267,7 @@ Result<BackupMessage> Backups::open(const boost::json::object& request) {
     return fail(ErrorCode::overloaded,
                 "the node takes part in {} backups and restores; an interrupted one ends in {} s", sessions_max,
                 session_patience / 1s);
-  auto session = std::make_shared<BackupSession>(member_.ports.executor, cuts_in(request));
+  auto session = std::make_shared<BackupSession>(member_.ports.executor, hints_in(request));
   TRY(Task<Status> work, work_of(request, *session));
   session->start(std::move(work));
   const auto id = static_cast<int64_t>(member_.ports.random.next() >> 1);
@@ -307,7 +308,7 @@ Task<Result<BackupMessage>> Backups::read(boost::json::object request) {
   answer.head = {{"chunks", std::move(chunks)},
                  {"ended", ended},
                  {"lacking", boost::json::value_from(session->take_lacking())},
-                 {"cuts", cuts_json(session->take_cuts())},
+                 {"hints", hints_json(session->take_hints())},
                  {"unreplicated", boost::json::value_from(session->take_unreplicated())}};
   co_return answer;
 }

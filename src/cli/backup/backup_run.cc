@@ -115,7 +115,7 @@ Task<Status> BackupRun::save_patiently(std::string service) {
   if (!saved) saved = Saved{.parts = {}, .lacking = {service + ": " + saved.error().message}, .notes = {}};
   std::ranges::move(saved->parts, std::back_inserter(manifest_.parts));
   std::ranges::move(saved->lacking, std::back_inserter(manifest_.lacking));
-  std::ranges::move(saved->cuts, std::back_inserter(cuts_));
+  std::ranges::move(saved->hints, std::back_inserter(hints_));
   std::ranges::move(saved->notes, std::back_inserter(notes_));
   co_return Status();
 }
@@ -167,7 +167,7 @@ void BackupRun::keep_earlier(BackupManifest::Part& part, Saved& saved) {
 Task<Status> BackupRun::save_part(BackupManifest::Part& part, int64_t node, Saved& saved) {
   CO_TRY(BackupMessage opened,
          co_await client_.call(
-             {{"do", "save"}, {"node", node}, {"service", part.service}, {"part", part.name}, {"cuts", cuts_}}));
+             {{"do", "save"}, {"node", node}, {"service", part.service}, {"part", part.name}, {"hints", hints_}}));
   boost::json::object request = std::move(opened.head);
   request["do"] = "read";
   std::vector<std::pair<std::string, size_t>> wanted;  // hashes and sizes
@@ -178,7 +178,7 @@ Task<Status> BackupRun::save_part(BackupManifest::Part& part, int64_t node, Save
     for (const auto& [hash, size] : std::exchange(wanted, {}))
       CO_TRY_STATUS(store(part.service, hash, payload.slice(in.raw(size))));
     std::ranges::move(texts_in(answer.head, "lacking"), std::back_inserter(saved.lacking));
-    std::ranges::copy(array_member(answer.head, "cuts"), std::back_inserter(saved.cuts));
+    std::ranges::copy(array_member(answer.head, "hints"), std::back_inserter(saved.hints));
     part.unreplicated.merge(named_texts_in(answer.head, "unreplicated"));
     if (answer.head["ended"] == true) co_return Status();
 

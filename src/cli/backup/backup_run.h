@@ -32,7 +32,7 @@ class BackupRun {
   struct Saved {
     std::vector<BackupManifest::Part> parts;
     std::vector<std::string> lacking, notes;
-    boost::json::array cuts{};
+    boost::json::array hints{};
   };
 
   Task<void> keep_lock();
@@ -53,7 +53,7 @@ class BackupRun {
   BackupManifest manifest_, before_;  // `before_` is empty if the folder has no readable backup
   std::set<std::string> checked_;     // chunks that the folder has whole
   std::map<std::string, uint64_t> copied_;
-  boost::json::array cuts_;  // TopicCuts of the services so far, as the nodes have written them
+  boost::json::array hints_;  // BackupHints of the services so far, as the nodes have written them
   uint64_t seen_bytes_ = 0;
   std::vector<std::string> notes_, not_built_;
   std::optional<Error> folder_failure_;  // no other attempt helps

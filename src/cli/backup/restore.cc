@@ -69,6 +69,15 @@ Result<std::string> new_table_name(const RestoreOptions& options, std::string_vi
               table_name_bytes_max);
 }
 
+/// "--table, --queue or --directory"
+std::string renamable_options() {
+  std::vector<std::string> options{"--table"};
+  for (const ServiceDescriptor& service : all_services())
+    if (service.backup.is_renamable) options.push_back(fmt::format("--{}", service.backup.item));
+  if (options.size() == 1) return options.front();
+  return fmt::format("{} or {}", fmt::join(options.begin(), options.end() - 1, ", "), options.back());
+}
+
 /// Turns --as into the choice's new item. Errors: invalid_argument.
 Status choose_new_name(RestoreArguments& given) {
   if (!given.new_name) return {};
@@ -81,8 +90,7 @@ Status choose_new_name(RestoreArguments& given) {
   }
   const auto service = std::ranges::find(all_services(), choice.service, &ServiceDescriptor::name);
   if (choice.item.empty() || service == all_services().end() || !service->backup.is_renamable)
-    return fail(ErrorCode::invalid_argument,
-                "--as renames one --table, --topic, --queue or --directory of a backup, and not /");
+    return fail(ErrorCode::invalid_argument, "--as renames one {} of a backup, and not /", renamable_options());
   choice.new_item = *given.new_name;
   while (choice.new_item.ends_with('/')) choice.new_item.pop_back();
   if (choice.new_item.empty()) return fail(ErrorCode::invalid_argument, "--as needs a name, which cannot be /");
@@ -315,7 +323,7 @@ void add_restore(CLI::App& app, Chosen& chosen) {
       restore->add_option("--" + item, given->items[std::string(service.name)], "Only this " + item + " of the backup");
   restore->add_option("--keyspace", options.keyspace, "Only this keyspace");
   restore->add_option("--table", options.table, "KEYSPACE.TABLE: only this table");
-  restore->add_option("--as", given->new_name, "Another name for the chosen table, topic, queue or directory");
+  restore->add_option("--as", given->new_name, "Another name for what one " + renamable_options() + " chooses");
   restore->add_option("--consistency", given->consistency, "How many replicas acknowledge each row")
       ->capture_default_str();
   restore

@@ -14,12 +14,11 @@ namespace asterism {
 class FrozenMap;
 class Member;
 
-/// A producer's batches from these sequence numbers on, by partition, are left out of a topic's backup, because its
-/// saved state will write them again. In further partitions all of its batches are.
-struct TopicCut {
-  std::string topic;
-  int64_t producer = 0;
-  std::vector<int32_t> sequences;
+/// What a service tells another, which is saved later in the same backup, about one of that one's items. The backup of
+/// the other service says what the numbers mean.
+struct BackupHint {
+  std::string service, item;
+  std::vector<int64_t> numbers;
 };
 
 class BackupWriter {
@@ -33,9 +32,9 @@ class BackupWriter {
   /// spares the last backup with this id, which must stay the same wherever the data is restored.
   virtual void has_no_replica(std::string id, std::string what) = 0;
   /// For the services that are saved later in this backup.
-  virtual void cut_topic(TopicCut cut) = 0;
+  virtual void add_hint(BackupHint hint) = 0;
   /// What the services that were saved before have told.
-  virtual const std::vector<TopicCut>& topic_cuts() const = 0;
+  virtual const std::vector<BackupHint>& hints() const = 0;
 
  protected:
   ~BackupWriter() = default;

@@ -37,9 +37,9 @@ class SavedPart final : public BackupWriter, public BackupReader {
     co_return std::nullopt;
   }
   void lacks(std::string what) override { ADD_FAILURE() << what; }
-  void cut_topic(TopicCut) override { ADD_FAILURE(); }
-  const std::vector<TopicCut>& topic_cuts() const override { return cuts; }
-  std::vector<TopicCut> cuts;
+  void add_hint(BackupHint) override { ADD_FAILURE(); }
+  const std::vector<BackupHint>& hints() const override { return no_hints; }
+  std::vector<BackupHint> no_hints;
   void has_no_replica(std::string, std::string what) override { ADD_FAILURE() << what; }
   void note(std::string words) override { ADD_FAILURE() << words; }
 

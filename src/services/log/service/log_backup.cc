@@ -131,12 +131,15 @@ Task<bool> has_batch(Partition& partition, kafka::RecordBatch header, BytesView 
 
 }  // namespace
 
-/// What the TopicCuts mean for one partition.
+/// What the hints for a topic mean for one partition. A hint's numbers are a producer, and its next sequence number in
+/// each partition. Its batches from there on are left out, because its saved state will write them again. In further
+/// partitions all of its batches are.
 class LogBackup::PartitionCut {
  public:
-  PartitionCut(const std::vector<TopicCut>& cuts, const std::string& topic, size_t index) {
-    for (const TopicCut& cut : cuts)
-      if (cut.topic == topic) first_sequences_[cut.producer] = index < cut.sequences.size() ? cut.sequences[index] : 0;
+  PartitionCut(const std::vector<BackupHint>& hints, const std::string& topic, size_t index) {
+    for (const auto& [service, item, numbers] : hints)
+      if (item == topic && !numbers.empty())
+        first_sequences_[numbers[0]] = 1 + index < numbers.size() ? static_cast<int32_t>(numbers[1 + index]) : 0;
   }
 
   /// Gets the batches in their order. Sequence numbers wrap, so they are not compared by size.
@@ -285,7 +288,7 @@ Task<Status> LogBackup::save_topic(Topic topic, BackupWriter& out) {
       without_quorum.push_back(index);
       continue;
     }
-    PartitionCut cut(out.topic_cuts(), topic.name, index);
+    PartitionCut cut(out.hints(), topic.name, index);
     const auto offsets = co_await latest_offsets(group);
     const Status saved = offsets ? co_await save_partition(group, index, *offsets, cut, out) : fail(offsets.error());
     if (!saved)

@@ -116,9 +116,9 @@ Task<SqlResult<Bytes>> SinkCuts::finish(FlowClient::Opened& opened, BackupWriter
       pass_entry(entry, state);
       changes.add(layout::sink(store), state.SerializeAsString());
     }
-    out.cut_topic({.topic = view->definition.sink().topic(),
-                   .producer = state.producer(),
-                   .sequences = {state.sequences().begin(), state.sequences().end()}});
+    BackupHint hint{.service = "log", .item = view->definition.sink().topic(), .numbers = {state.producer()}};
+    hint.numbers.insert(hint.numbers.end(), state.sequences().begin(), state.sequences().end());
+    out.add_hint(std::move(hint));
   }
   co_return changes.take();
 }
