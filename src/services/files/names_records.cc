@@ -102,7 +102,7 @@ bool belongs_to(const Names::Caller& caller, BytesView group) {
   return std::ranges::find(caller.groups, group) != caller.groups.end();
 }
 
-static uint16_t withheld_at(const Names::Caller& caller, const Names::Entry& entry) {
+static uint16_t withheld_of_entry(const Names::Caller& caller, const Names::Entry& entry) {
   if (entry.id == root_id) return caller.withheld & writable;
   return entry.kind == Names::Kind::directory && (entry.mode & sticky) != 0 ? 0 : caller.withheld;
 }
@@ -115,7 +115,7 @@ bool may(const Names::Caller& caller, const Names::Entry& entry, uint16_t access
   else if (belongs_to(caller, entry.group))
     granted >>= 3;
   else
-    granted &= ~withheld_at(caller, entry);
+    granted &= ~withheld_of_entry(caller, entry);
   return (granted & access) == access;
 }
 
