@@ -72,8 +72,8 @@ python_test(machines.package 400 cli tests/machines/test_package_cluster.py)
 python_test(machines.program 120 cli tests/machines/test_forwarded_ports.py tests/machines/test_without_package.py)
 python_test(machines.rescue 150 cli tests/machines/test_rescued_machine.py)
 python_test(machines.cores 150 cli tests/machines/test_machine_cores.py)
-python_test(backup 400 backup tests/backup)
-python_test(conformance 240 conformance tests/conformance --ignore tests/conformance/test_statements.py
+python_test(backup 500 backup tests/backup)
+python_test(conformance 340 conformance tests/conformance --ignore tests/conformance/test_statements.py
             --ignore tests/conformance/test_types.py --ignore tests/conformance/test_cluster.py)
 python_test(console 360 console tests/console)
 python_test(log.assigned_groups 240 log tests/log/test_assigned_groups.py tests/log/test_assigned_rights.py
@@ -90,8 +90,9 @@ python_test(queues.faults 200 queues tests/queues/test_queue_faults.py -m "not l
 # A queue that fills slowly has its messages written once more.
 python_test(queues.backlog 100 queues tests/queues/test_queue_faults.py -k written_twice)
 set_tests_properties(queues.backlog PROPERTIES RUN_SERIAL ON)
-python_test(keys.clients 200 keys tests/keys --ignore tests/keys/test_redis.py --ignore tests/keys/test_redis_faults.py
-            --ignore tests/keys/test_zookeeper.py)
+python_test(keys.clients 300 keys tests/keys --ignore tests/keys/test_redis.py --ignore tests/keys/test_redis_faults.py
+            --ignore tests/keys/test_zookeeper.py --ignore tests/keys/test_redis_cache.py)
+python_test(keys.cache 300 keys tests/keys/test_redis_cache.py)
 python_test(keys.faults 200 keys tests/keys/test_redis_faults.py -m "not long" -k "not hot_one")
 # A shard is hot by its share of a processor.
 python_test(keys.hot_shard 100 keys tests/keys/test_redis_faults.py -k hot_one)

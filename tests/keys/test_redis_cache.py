@@ -19,7 +19,8 @@ def client(cluster):
     first = connect(cluster)
     first.flushall()
     yield first
-    connect(cluster).execute_command("CONFIG", "SET", "maxmemory", 0, "maxmemory-policy", "noeviction", "notify-keyspace-events", "")
+    limit(connect(cluster), 0, "noeviction")
+    connect(cluster).config_set("notify-keyspace-events", "")
 
 
 def limit(client, size, policy):

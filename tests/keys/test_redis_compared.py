@@ -20,7 +20,7 @@ TEMPLATES = """set S V | set S V ex T | set S V keepttl | set S V nx | setex S T
     getex S persist | getex S ex T | mset S V S V | append S V | incr S | decrby S N | setrange S C V | setbit S C 1 | strlen K
     bitop or S S S | del K K | unlink K | rename S S | renamenx L L | copy H H replace | expire K T | expire K -1 | persist K
     type K | exists K K | lpush L V V | rpush L V | rpushx L V | lpop L | rpop L 2 | lmove L L left right | rpoplpush L L
-    lmpop 2 L L right count 2 | linsert L before V V | lset L N V | lrem L N V | ltrim L 1 N | lrange K 0 -1 | sort L alpha store L
+    lmpop 2 L L right count 2 | linsert L before V V | lset L N V | lrem L N V | ltrim L 1 N | lrange K 0 -1
     hset H V V | hsetnx H V V | hdel H V V | hincrby H V N | hgetall K | sadd U N N | srem U N N | smove U U N | sscan U 0
     sinterstore U U U | sunionstore U U U | zadd Z N V | zadd Z incr N V | zincrby Z N V | zrem Z V | zpopmin Z
     zmpop 2 Z Z max | zremrangebyscore Z N N | zunionstore Z 2 Z Z | zrangestore Z Z 0 1 | zrange K 0 -1 withscores
@@ -29,7 +29,7 @@ TEMPLATES = """set S V | set S V ex T | set S V keepttl | set S V nx | setex S T
     geoadd G E A V | geoadd G nx ch E A V E A V | geopos G V V | geohash G V | geodist G V V km
     geosearch G fromlonlat E A byradius D km asc withdist withhash | geosearch G frommember V bybox D D mi desc withcoord
     georadius G E A D km count 2 | geosearchstore G G fromlonlat E A byradius D km | georadiusbymember G V D km store G
-    fcall add 1 S N | fcall_ro size 1 K | fcall_ro add 1 S N | fcall missing 0"""
+    sort L alpha store L | fcall add 1 S N | fcall_ro size 1 K | fcall_ro add 1 S N | fcall missing 0"""
 
 
 def commands(count):

@@ -96,7 +96,7 @@ Result<proto::Victims> choose(Keyspace& keys, size_t count, Hand& hand, const Ke
       each.rank = use.rank(settings.evicts_by_frequency());
     }
   std::ranges::sort(sample, {},
-                           counting([](const Candidate& each) { return std::tie(each.rank, each.version, each.name); }));
+                    counting([](const Candidate& each) { return std::tie(each.rank, each.version, each.name); }));
   sample.resize((sample.size() + samples_each - 1) / samples_each);
   proto::Victims victims;
   for (Candidate& each : sample) {

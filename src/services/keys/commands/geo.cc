@@ -214,7 +214,9 @@ class Search {
     TRY_STATUS(call_.budget().spend(distance_work));
     for (const Area::Scores cell : area_.cells()) TRY_STATUS(find_in(cell, found));
     if (order_ != 0)
-      std::ranges::sort(found, {}, counting([&](const Found& each) { return std::pair(order_ * each.distance, BytesView(each.member.member)); }));
+      std::ranges::sort(found, {}, counting([&](const Found& each) {
+                          return std::pair(order_ * each.distance, BytesView(each.member.member));
+                        }));
     found.resize(std::min<uint64_t>(found.size(), count_.value_or(UINT64_MAX)));
     return found;
   }

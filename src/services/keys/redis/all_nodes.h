@@ -6,7 +6,17 @@
 namespace asterism::keys::all_nodes {
 
 /// The numbers are sent between nodes.
-enum class Subject : uint8_t { list, kill, unblock, counters, slow_log, reset_slow_log, monitor, set, reset_counters };
+enum class Subject : uint8_t {
+  list = 0,
+  kill = 1,
+  unblock = 2,
+  counters = 3,
+  slow_log = 4,
+  reset_slow_log = 5,
+  monitor = 6,
+  set = 7,
+  reset_counters = 8
+};
 
 /// What one node is asked. The first argument has no meaning.
 struct Question : ArgumentReader {

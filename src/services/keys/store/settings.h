@@ -10,14 +10,14 @@ namespace asterism::keys {
 
 /// The numbers are stored.
 enum class EvictionPolicy : uint8_t {
-  none,
-  allkeys_lru,
-  allkeys_lfu,
-  allkeys_random,
-  volatile_lru,
-  volatile_lfu,
-  volatile_random,
-  volatile_ttl
+  none = 0,
+  allkeys_lru = 1,
+  allkeys_lfu = 2,
+  allkeys_random = 3,
+  volatile_lru = 4,
+  volatile_lfu = 5,
+  volatile_random = 6,
+  volatile_ttl = 7
 };
 inline constexpr std::array<BytesView, 8> eviction_policy_names{"noeviction",      "allkeys-lru",  "allkeys-lfu",
                                                                 "allkeys-random",  "volatile-lru", "volatile-lfu",
