@@ -51,7 +51,9 @@ Status apply_ports(NodeConfig& config, const ClusterOptions& options) {
     const bool chosen = given != options.service_ports.end();
     const bool with_setting = port.setting != nullptr && config.settings.is_set(*port.setting);
     const int number = offset + (chosen ? given->second : with_setting ? port.standard_with_setting : port.standard);
-    const bool yields = !chosen && (number > UINT16_MAX || taken.contains(number));
+    // Options that have turned a service off in an earlier release still do.
+    const bool is_alone = port.is_added && config.faces.at(service.ports.front().name).port == 0;
+    const bool yields = !chosen && (number > UINT16_MAX || taken.contains(number) || is_alone);
     uint16_t& result = config.faces.at(port.name).port;
     result = 0;
     if (!service.required && (!is_served(service, options) || number == offset || yields)) continue;
