@@ -20,8 +20,10 @@ Task<Status> limit_growing_topics(PartitionedLog& log, LogReport& report, uint64
   for (const boost::json::value& topic : held.at("topics").as_array())
     by_size.emplace(topic.at("bytes").as_int64(), topic.at("name").as_string());
   std::vector<std::string> too_large;
-  for (uint64_t sum = 0; const auto& [bytes, name] : by_size)
-    if ((sum += bytes) > room_bytes) too_large.push_back(name);
+  for (uint64_t sum = 0; const auto& [bytes, name] : by_size) {
+    sum += bytes;
+    if (sum > room_bytes) too_large.push_back(name);
+  }
   if (too_large.empty()) co_return Status();
   context.log.warning("the joining machine has no room for further replicas of these topics: {}",
                       fmt::join(too_large, ", "));
