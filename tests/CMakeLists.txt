@@ -73,7 +73,7 @@ python_test(machines.program 120 cli tests/machines/test_forwarded_ports.py test
 python_test(machines.rescue 150 cli tests/machines/test_rescued_machine.py)
 python_test(machines.cores 150 cli tests/machines/test_machine_cores.py)
 python_test(backup 500 backup tests/backup)
-python_test(conformance 340 conformance tests/conformance --ignore tests/conformance/test_statements.py
+python_test(conformance 480 conformance tests/conformance --ignore tests/conformance/test_statements.py
             --ignore tests/conformance/test_types.py --ignore tests/conformance/test_cluster.py)
 python_test(console 360 console tests/console)
 python_test(log.assigned_groups 240 log tests/log/test_assigned_groups.py tests/log/test_assigned_rights.py

@@ -9,8 +9,7 @@ from cluster import ASTERISM, OTHER_PORT_OFFSET, answers, command
 
 CQL, HTTP, RPC, KAFKA, WEBHDFS = (port + OTHER_PORT_OFFSET for port in (9042, 7070, 7000, 9093, 9870))
 UNUSED = ["hdfs", "hdfs_data", "ethereum", "bitcoin", "bitcoin_p2p", "tracker", "dht", "torrent", "epmd", "erlang",
-          "amqp", "amqp_http", "stomp", "sqs", "redis", "redis_cluster", "redis_sentinel",
-          "zookeeper", "sql", "ipfs", "ipfs_api", "ipfs_gateway"]
+          "amqp", "amqp_http", "stomp", "sqs", "redis", "redis_cluster", "zookeeper", "sql", "ipfs", "ipfs_api", "ipfs_gateway"]
 PLACE = 'datacenter = "east"\nrack = "top"\n'
 
 

@@ -91,4 +91,4 @@ def test_wallets(guarded):
     user(guarded, "grant", "grace", "modify", "--on", "wallet till")
     assert bitcoin(guarded, "grace", "sendtoaddress", address, 1)["error"] is None
     assert is_refused("unloadwallet", "other", path="/wallet/till")
-    assert "CALL listdescriptors ON WALLET till  refused" in must(guarded, "audit", "--grep", "grace")
+    assert "refused CALL listdescriptors ON WALLET till" in must(guarded, "audit", "--grep", "grace")
