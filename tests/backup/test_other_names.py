@@ -77,3 +77,7 @@ def test_one_thing_must_be_chosen(saved, options):
     cluster, folder = saved
     done = command("restore", folder, *options, "--as", "other", "--data", cluster.data)
     assert done.returncode == 2 and "--as renames one" in done.stderr
+
+
+def test_the_new_name_is_not_taken_for_a_login():
+    assert all(option in command("restore", "--help").stdout for option in ("--as", "--user", "--password-file"))

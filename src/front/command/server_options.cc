@@ -19,7 +19,7 @@ bool takes_server(const CLI::App& command) {
 }
 
 /// The `user` commands log in with --as and --login-file: their --password-file holds a new password.
-bool logs_in_with_as(const CLI::App& command) { return command.get_option_no_throw("--as") != nullptr; }
+bool logs_in_with_as(const CLI::App& command) { return command.get_option_no_throw("--login-file") != nullptr; }
 
 /// Some commands have options of these names already, which then serve for the server too.
 void add_login_options(CLI::App& command) {
