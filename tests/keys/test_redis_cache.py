@@ -81,7 +81,8 @@ def test_the_hit_rate_is_that_of_a_redis_with_as_many_keys(client, tmp_path, pol
     names = random.Random(1).choices(range(20_000), [1 / rank for rank in range(1, 20_001)], k=30_000)
     limit(client, "1mb", policy)
     ours, kept = hit_rate(client, names), client.dbsize()
-    with real_redis(tmp_path):
+    # With latency tracking, each kind of command would take the room of 40 keys.
+    with real_redis(tmp_path, "--latency-tracking", "no"):
         real = redis.Redis("127.0.0.1", REAL_PORT)
         fill(real, range(-kept, 0), 500)
         size = real.info("memory")["used_memory"]
