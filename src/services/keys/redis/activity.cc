@@ -42,7 +42,11 @@ void ClientActivity::note(Client& client, std::span<const Command* const> comman
 
 void ClientActivity::note_slow(Client& client, Duration took) {
   constexpr size_t arguments_shown = 32, bytes_shown = 128;
-  Entry& entry = slow.emplace_front(Entry{.at = client.server.context.clock.wall_now(), .reply = {}});
+  const WallTime now = client.server.context.clock.wall_now();
+  // One slow commit delays all its commands, and an entry for each would slow a busy node further.
+  if (!slow.empty() && std::abs(now.us - slow.front().at.us) < slower_than_us && took < 2 * last_slow_) return;
+  last_slow_ = took;
+  Entry& entry = slow.emplace_front(Entry{.at = now, .reply = {}});
   resp::Reply reply(entry.reply, resp::Protocol::resp2);
   reply.array(6);
   reply.count(client.server.unique_id(slow_count++));

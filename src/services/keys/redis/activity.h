@@ -43,6 +43,8 @@ struct ClientActivity {
  private:
   void note_slow(Client& client, Duration took);
   void note_monitored(Client& client, BytesView request);
+
+  Duration last_slow_{0};  // what the newest entry of `slow` took
 };
 
 }  // namespace asterism::keys
