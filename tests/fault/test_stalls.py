@@ -137,6 +137,19 @@ def test_a_scan_of_deleted_rows_in_sql(watched):
         assert streams.rows(sql, "SELECT count(*) FROM t") == [(1,)]
 
 
+def test_values_replies_and_transactions_of_128_mib(watched):
+    value = b"".join(bytes([mib]) * (1 << 20) for mib in range(128))
+    writer, reader = (keys.connect(watched, node) for node in range(2))
+    assert writer.set("text", value) and reader.get("text") == value and reader.delete("text")
+    assert writer.rpush("jobs", value) and reader.blpop("jobs") == (b"jobs", value)
+    pages = {f"page:{i}": value[i * 100_000:(i + 1) * 100_000] for i in range(1350)}
+    transaction = writer.pipeline()
+    for name, page in pages.items():
+        transaction.set(name, page, ex=600)
+    assert all(transaction.execute()) and reader.mget(pages) == list(pages.values())
+    assert writer.setbit("bits", 8 * len(value) - 1, 1) == 0 and reader.get("bits") == bytes(len(value) - 1) + b"\1"
+
+
 def test_keys_that_expire_together(watched):
     client = keys.connect(watched)
     fill(client, 100_000, "redis.call('set', i, 1)")

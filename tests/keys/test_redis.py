@@ -167,15 +167,18 @@ def test_a_client_that_pauses_within_a_command_that_is_too_large_still_reads_the
 
 def test_bad_input_and_limits_end_no_more_than_their_connection(cluster):
     assert exchange(cluster, b"set 'a b' 1\r\n*1\r\n$x\r\n") == b"+OK\r\n-ERR Protocol error: invalid bulk length\r\n"
-    assert b"a command has at most" in exchange(cluster, b"*3\r\n$3\r\nset\r\n$1\r\na\r\n$20000000\r\n")
+    assert b"a command has at most" in exchange(cluster, b"*3\r\n$3\r\nset\r\n$1\r\na\r\n$200000000\r\n")
     assert exchange(cluster, b"POST / HTTP/1.1\r\nHost: a\r\n\r\ndel 'a b'\r\n") == b""
     client = connect(cluster, 1)
     with pytest.raises(redis.ResponseError, match="a command has at most"):
-        connect(cluster).set("large", bytes(30 << 20))
-    value = os.urandom(13 << 20)
+        connect(cluster).set("large", bytes(161 << 20))
+    value = os.urandom(15 << 20)
     assert client.set("large", value) and client.get("large") == value
-    with pytest.raises(redis.ResponseError, match="the reply would have more than 14 MiB"):
-        client.mget("large", "large")
+    with pytest.raises(redis.ResponseError, match="the reply would have more than 160 MiB"):
+        client.mget(["large"] * 11)
+    for words in (("PUBLISH", "news", value), ("SADD", "set", value), ("ECHO", value)):
+        with pytest.raises(redis.ResponseError, match="has at most"):
+            client.execute_command(*words)
     with pytest.raises(redis.ResponseError, match="limit of instructions"):
         client.eval("redis.call('del', 'a b') while true do end", 0)
     assert client.delete("large", "a b") == 2

@@ -81,8 +81,10 @@ void Pipeline::send_output() {
   if (closed_ || writing_) return;
   frame_output();
   pending_ -= std::exchange(answered_in_output_, 0);
+  // Removing what the stream has taken would move all the rest.
+  if (framed_.size() > output_write_bytes_max) return start_writing();
   if (!framed_.empty()) {
-    const auto sent = stream_->try_write(BytesView(framed_).substr(0, output_write_bytes_max));
+    const auto sent = stream_->try_write(framed_);
     if (!sent) return close();
     count_sent(*sent);
     if (*sent < framed_.size()) {

@@ -22,11 +22,14 @@ void Calls::append_to(Bytes& message, uint32_t number) const {
     for (const proto::Watched& key : watched) out.generated(Proto::kWatchedFieldNumber, key);
     out.varint(Proto::kIsRetryFieldNumber, is_retry);
     for (const proto::Watched& key : to_watch) out.generated(Proto::kToWatchFieldNumber, key);
-    if (!waits_in_line) return;
+    if (!waits_in_line && !wants_small_reply && uploaded_pieces == 0) return;
     out.varint(Proto::kWaitsInLineFieldNumber, waits_in_line);
     out.varint(Proto::kTicketFieldNumber, ticket);
     out.varint(Proto::kSeenAheadFieldNumber, seen_ahead);
     out.varint(Proto::kOvertakesFieldNumber, overtakes);
+    out.varint(Proto::kUploadFieldNumber, upload);
+    out.varint(Proto::kUploadedPiecesFieldNumber, uploaded_pieces);
+    out.varint(Proto::kWantsSmallReplyFieldNumber, wants_small_reply);
   };
   append_fields(message, [&](auto& out) { out.message(number, write_calls); });
 }
@@ -56,6 +59,9 @@ Result<Calls> Calls::in(BytesView bytes) {
       case Proto::kTicketFieldNumber: calls.ticket = field.value(); break;
       case Proto::kSeenAheadFieldNumber: calls.seen_ahead = field.value(); break;
       case Proto::kOvertakesFieldNumber: calls.overtakes = flag; break;
+      case Proto::kUploadFieldNumber: calls.upload = field.value(); break;
+      case Proto::kUploadedPiecesFieldNumber: calls.uploaded_pieces = field.value(); break;
+      case Proto::kWantsSmallReplyFieldNumber: calls.wants_small_reply = flag; break;
       default: break;
     }
     // clang-format on
@@ -78,6 +84,9 @@ Bytes Outcome::encode() const {
     out.varint(Proto::kNeedsLogFieldNumber, needs_log);
     for (const Bytes& subject : subjects) out.item(Proto::kSubjectsFieldNumber, subject);
     for (const Bytes& act : acts) out.item(Proto::kActsFieldNumber, act);
+    if (!lacks_replies()) return;
+    out.varint(Proto::kNeedsRoomFieldNumber, needs_room);
+    out.varint(Proto::kStoredPiecesFieldNumber, stored_pieces);
   });
 }
 
@@ -100,6 +109,8 @@ Status Outcome::decode(BytesView bytes) {
       case Proto::kNeedsLogFieldNumber: needs_log = field.value() != 0; break;
       case Proto::kSubjectsFieldNumber: subjects.emplace_back(field.bytes()); break;
       case Proto::kActsFieldNumber: acts.emplace_back(field.bytes()); break;
+      case Proto::kNeedsRoomFieldNumber: needs_room = field.value() != 0; break;
+      case Proto::kStoredPiecesFieldNumber: stored_pieces = field.value(); break;
       default: break;
     }
     // clang-format on

@@ -23,6 +23,8 @@ struct Calls {
   std::vector<proto::Watched> watched{}, to_watch{};
   bool waits_in_line = false, overtakes = false;
   uint64_t ticket = 0, seen_ahead = 0;
+  uint64_t upload = 0, uploaded_pieces = 0;
+  bool wants_small_reply = false;
 
   /// Appends them to a message, as its field of this number.
   void append_to(Bytes& message, uint32_t number) const;
@@ -37,8 +39,10 @@ struct Outcome {
   std::unique_ptr<proto::Block> block{};
   std::vector<Bytes> forwards{}, subjects{}, acts{};
   std::vector<proto::Watched> watched{};
-  bool needs_log = false;
+  bool needs_log = false, needs_room = false;
+  uint64_t stored_pieces = 0;
 
+  bool lacks_replies() const { return needs_room || stored_pieces > 0; }
   Bytes encode() const;
   /// Errors: corrupt.
   Status decode(BytesView bytes);

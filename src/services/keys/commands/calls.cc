@@ -61,14 +61,17 @@ class CallsRun {
     Keyspace keys(stage_.map, stage_.head, stage_.now_ms, {~calls_.unreadable, ~calls_.unwritable});
     const Settings& settings = stage_.head.settings;
     if (settings.evicts_by_recency() || settings.evicts_by_frequency()) keys.uses = stage_.uses;
+    keys.draft.budget.is_large = stage_.room == Stage::Room::large;
     Status done = run(keys);
     const bool has_changes = done && keys.draft.has_changes();
     const bool is_wanted = keys.draft.budget.report_work();
     if (!done || stage_.mode != Stage::Mode::write) keys.draft.drop_changes();
-    if (has_changes && stage_.mode == Stage::Mode::read) {
+    const bool needs_room = !done && keys.draft.budget.lacks_room && stage_.room == Stage::Room::on_request;
+    if (needs_room || (has_changes && stage_.mode == Stage::Mode::read)) {
       replies.resize(start);
       caller_.database = database;
       outcome_.needs_log = true;
+      outcome_.needs_room = needs_room && outcome_.answered == 0;
       return false;
     }
     if (done && stage_.mode == Stage::Mode::write) done = stage_.commit(keys);

@@ -22,12 +22,21 @@ struct Stage {
     /// They are dropped.
     trial
   };
+  /// What becomes of a reply that exceeds reply_bytes_max.
+  enum class Room : uint8_t {
+    /// It is an error.
+    small,
+    /// Its command is not answered: Outcome.needs_room.
+    on_request,
+    large
+  };
 
   const OrderedMap& map;
   const Head& head;
   uint64_t now_ms = 0;
   uint32_t group = standalone_group;
   Mode mode = Mode::read;
+  Room room = Room::small;
   std::function<Status(Keyspace&)> commit{};
   FeatureLevel level = newest_feature_level;
   /// Called when the commands have done so much work that their replies should not wait for those of others.

@@ -116,6 +116,8 @@ Status publish_for(Call& call) {
   TRY_STATUS(call.keys.check_writable(channels_database));
   const BytesView channel = call.next(), payload = call.next();
   if (channel.size() > key_bytes_max) return refuse("ERR a channel's name has at most {} bytes", key_bytes_max);
+  if (payload.size() > request_bytes_max && call.budget().is_large)
+    return refuse("ERR a message has at most {} bytes", request_bytes_max);
   if (call.caller.is_sharded()) {
     TRY_STATUS(call.forward());
     return call.answer(0);

@@ -13,6 +13,7 @@ Status check_length(uint64_t length) {
 
 Status answer_value(Call& call, Key& key) {
   if (!key.exists()) return call.answer_bulk(std::nullopt);
+  if (call.caller.is_unlogged) TRY_STATUS(call.budget().expect_reply(key.length()));
   TRY(const Bytes value, key.read());
   return call.answer_bulk(value);
 }

@@ -52,7 +52,7 @@ struct TestDatabases {
 
   Outcome run(const Calls& calls, Stage::Mode mode = Stage::Mode::write) {
     Outcome outcome;
-    run_calls({map, head, now_ms, group, mode, [this](Keyspace& keys) { return commit(keys); }}, calls, outcome);
+    run_calls({map, head, now_ms, group, mode, room, [this](Keyspace& keys) { return commit(keys); }}, calls, outcome);
     return outcome;
   }
   std::string operator()(BytesView line) { return text_of(run(calls_of({line}))); }
@@ -77,6 +77,7 @@ struct TestDatabases {
   Head head;
   uint64_t now_ms = 1'000'000;
   uint32_t group = standalone_group;
+  Stage::Room room = Stage::Room::small;
 };
 
 }  // namespace asterism::keys

@@ -10,6 +10,8 @@ namespace asterism::keys {
 namespace {
 
 constexpr size_t batch_bytes_wanted = 512 << 10, batch_requests_max = 1024;
+/// What a command of a transaction counts for beside its bytes. It bounds their number.
+constexpr size_t queued_overhead_bytes = 128;
 constexpr Duration redirect_limit = 500ms;
 
 bool goes_through_log(const Command& command) { return command.has(flag::writes | flag::logged); }
@@ -33,6 +35,7 @@ bool may_see_events_of(const Principal& user, BytesView channel) {
 }  // namespace
 
 std::unexpected<Error> refusal_of(const Error& error, bool writes) {
+  if (error.code == ErrorCode::invalid_argument) return fail(error);
   if (error.code == ErrorCode::timeout && writes)
     return refuse("TIMEOUT no majority of the replicas has answered; the command may or may not take effect");
   if (error.code == ErrorCode::timeout) return refuse("CLUSTERDOWN no majority of the replicas has answered");
@@ -100,6 +103,7 @@ void Client::deliver(const proto::Message& message, std::optional<BytesView> pat
 Calls Client::begin_calls() const {
   Calls calls = server.begin_calls(user);
   calls.database = database;
+  calls.wants_small_reply = false;
   calls.is_resp3 = protocol == resp::Protocol::resp3;
   return calls;
 }
@@ -110,12 +114,17 @@ Task<Result<OutcomePtr>> Client::run(uint32_t group, const Calls& calls, bool wr
   if (tracking && !calls.is_retry) server.tracking.note_reads(*this, calls);
   OutcomePtr outcome;
   if (may_be_stale && server.replicas.for_stale_read(group) != nullptr)
-    outcome = co_await server.groups.read_replica(group, calls);
+    outcome = co_await server.groups.read_replica(group, calls, Stage::Mode::trial, Stage::Room::on_request);
   if (outcome == nullptr) {
     Result<OutcomePtr> ran = co_await server.run(group, calls, writes);
     if (Server::may_have_acts(ran)) server.audit(user, link.stream().remote_address(), calls, ran);
     if (!ran) co_return refusal_of(ran.error(), writes);
     outcome = std::move(*ran);
+  }
+  if (outcome->lacks_replies()) [[unlikely]] {
+    Result<OutcomePtr> whole = co_await complete(group, calls, std::move(outcome));
+    if (!whole) co_return refusal_of(whole.error(), writes);
+    outcome = std::move(*whole);
   }
   database = outcome->database;
   if (writes) written[group] = outcome->version;
@@ -125,6 +134,13 @@ Task<Result<OutcomePtr>> Client::run(uint32_t group, const Calls& calls, bool wr
     for (const Bytes& subject : outcome->subjects) server.lines.give(group, subject, precedence);
   }
   co_return outcome;
+}
+
+Task<Result<OutcomePtr>> Client::complete(uint32_t group, const Calls& calls, OutcomePtr outcome) {
+  co_await link.await_reply_turn();
+  Result<OutcomePtr> whole = co_await server.large.complete(group, calls, std::move(outcome));
+  link.keep_reply_turn(whole ? (*whole)->replies.size() : 0);
+  co_return whole;
 }
 
 Status Client::audit(std::string_view what, Status outcome) const {
@@ -155,13 +171,13 @@ Task<Result<uint32_t>> Client::find_group(uint32_t slot) {
 void Client::answer_with_error(BytesView text, size_t requests) {
   Bytes replies;
   for (size_t i = 0; i < requests; ++i) resp::Reply(replies, protocol).error(text);
-  answer(replies, requests, requests, active_at);
+  answer(std::move(replies), requests, requests, active_at);
 }
 
-void Client::answer(BytesView replies, size_t requests, size_t failed, std::optional<Instant> since) {
+void Client::send(Bytes&& replies, size_t requests, size_t failed, std::optional<Instant> since) {
   // What confirms a subscription is a push, and no reply.
   if ((!is_muted && skipped_replies == 0) || (failed == 0 && last_command.ends_with("subscribe")))
-    link.output() += replies;
+    link.add(std::move(replies));
   if (skipped_replies > 0 && requests > 0) --skipped_replies;
   if (tracking) server.tracking.send_held(*this);
   const auto took = since ? std::optional(server.context.executor.now() - *since) : std::nullopt;
@@ -172,6 +188,10 @@ void Client::answer(BytesView replies, size_t requests, size_t failed, std::opti
   const auto known = std::min(std::ssize(commands_), static_cast<ptrdiff_t>(requests));
   server.activity.note(*this, {commands_.begin(), commands_.begin() + known}, took);
   commands_.erase(commands_.begin(), commands_.begin() + known);
+}
+
+void Client::answer(Bytes&& replies, size_t requests, size_t failed, std::optional<Instant> since) {
+  send(std::move(replies), requests, failed, since);
   link.pop(requests);
   link.flush();
 }
@@ -222,6 +242,8 @@ Task<Status> Client::take_first() {
   const local::LocalCommand* local = nullptr;
   const Command* command = find_on_port(local);
   Status admitted = command == nullptr ? Status(unknown_command(arguments_)) : check_state(*command);
+  if (admitted && local != nullptr && link.requests().front().size() > request_bytes_max)
+    admitted = refuse("ERR '{}' has at most {} bytes", command->name, request_bytes_max);
   if (admitted) commands_.push_back(command);
   if (admitted && transaction && !command->has(local::is_not_queued)) {
     admitted = enqueue(*command, arguments_);
@@ -248,7 +270,8 @@ Task<Status> Client::take_first() {
   Bytes bytes;
   local::Request request(*this, arguments_, bytes);
   CO_TRY_STATUS(co_await (local != nullptr ? local->run(request) : local::run_in_all_slots(request, *command)));
-  answer(bytes, 1, bytes.starts_with('-'), command->has(flag::blocks) ? std::nullopt : std::optional(active_at));
+  const bool has_failed = bytes.starts_with('-');
+  answer(std::move(bytes), 1, has_failed, command->has(flag::blocks) ? std::nullopt : std::optional(active_at));
   co_return Status();
 }
 
@@ -264,14 +287,14 @@ Status Client::enqueue(const Command& command, Arguments arguments) {
     return refuse("ERR in cluster mode '{}' concerns many slots, and is not allowed inside a transaction",
                   command.name);
   }
-  const Bytes& request = link.requests().front();
-  transaction->bytes += request.size() + sizeof(uint64_t);
-  if (transaction->bytes + watched_bytes > request_bytes_max)
-    return refuse("ERR the commands of a transaction have at most {} bytes", request_bytes_max);
-  transaction->requests.push_back(request);
+  transaction->bytes += link.requests().front().size() + queued_overhead_bytes;
+  if (transaction->bytes + watched_bytes > large_bytes_max)
+    return refuse("ERR the commands of a transaction have at most {} bytes", large_bytes_max);
   transaction->writes |= logged != nullptr && goes_through_log(*logged);
-  link.set_other_bytes(transaction->bytes + transaction->requests.size() * sizeof(Bytes));
-  answer("+QUEUED\r\n", 1, 0, active_at);
+  link.set_other_bytes(transaction->bytes);
+  send("+QUEUED\r\n", 1, 0, active_at);
+  transaction->requests.push_back(link.pop_first());
+  link.flush();
   return {};
 }
 
@@ -313,8 +336,8 @@ Task<Status> Client::run_batch(uint32_t group, const Command& first) {
     answer_with_error(ran.error().message, calls.requests.size());
     co_return Status();
   }
-  const Outcome& outcome = **ran;
-  answer(outcome.replies, outcome.answered, outcome.failed, active_at);
+  Outcome& outcome = **ran;
+  answer(std::move(outcome.replies), outcome.answered, outcome.failed, active_at);
   if (outcome.block != nullptr) co_await answer_blocked(group, *outcome.block);
   // Reads on the leader wait for nothing.
   if (!writes && !link.requests().empty()) co_await yield_now();
@@ -324,10 +347,11 @@ Task<Status> Client::run_batch(uint32_t group, const Command& first) {
 Task<void> Client::answer_blocked(uint32_t group, const proto::Block& block) {
   resp::unpack(link.requests().front(), arguments_);
   BlockedCommand command(*this, group, block, goes_through_log(*find_command(arguments_[0])));
-  const std::optional<Bytes> replies = co_await command.answer();
+  std::optional<Bytes> replies = co_await command.answer();
   // What a client has sent behind a blocked command must not run once it has left.
   if (!replies) co_return link.close();
-  answer(*replies, 1, replies->starts_with('-'), std::nullopt);
+  const bool has_failed = replies->starts_with('-');
+  answer(std::move(*replies), 1, has_failed, std::nullopt);
 }
 
 }  // namespace asterism::keys

@@ -88,6 +88,7 @@ class Client final : public Subscriber {
   std::map<uint32_t, uint64_t> written;
 
  private:
+  Task<Result<OutcomePtr>> complete(uint32_t group, const Calls& calls, OutcomePtr outcome);
   Task<Status> take_first();
   const Command* find_on_port(const local::LocalCommand*& local) const;
   Status check_state(const Command& command) const;
@@ -96,7 +97,9 @@ class Client final : public Subscriber {
   bool joins_batch(BytesView request, uint32_t group, uint32_t& flags);
   Task<void> answer_blocked(uint32_t group, const proto::Block& block);
   void answer_with_error(BytesView text, size_t requests);
-  void answer(BytesView replies, size_t requests, size_t failed, std::optional<Instant> since);
+  /// Leaves the requests in the link.
+  void send(Bytes&& replies, size_t requests, size_t failed, std::optional<Instant> since);
+  void answer(Bytes&& replies, size_t requests, size_t failed, std::optional<Instant> since);
 
   std::unique_ptr<OneShot<void>> others_served_;  // see Precedence
   std::vector<BytesView> arguments_;              // of the first request

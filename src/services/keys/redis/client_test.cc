@@ -163,7 +163,7 @@ TEST(RedisTransaction, AWatchOutlivesThePrimary) {
 TEST(RedisLink, ARequestOverTheLimitIsRejectedBeforeItsBytesCome) {
   Nodes nodes;
   TestClient& client = nodes.open(0);
-  ASSERT_TRUE(client.write(fmt::format("*3\r\n$3\r\nset\r\n$1\r\na\r\n${}\r\n", request_bytes_max + 1)));
+  ASSERT_TRUE(client.write(fmt::format("*3\r\n$3\r\nset\r\n$1\r\na\r\n${}\r\n", large_bytes_max + 1)));
   EXPECT_THAT(client.next(), HasSubstr("a command has at most"));
   EXPECT_EQ(client.next(), "closed");
 }
@@ -172,7 +172,7 @@ TEST(RedisLink, ATransactionOverTheLimitIsDiscarded) {
   Nodes nodes;
   TestClient& client = nodes.open(0);
   Bytes request;
-  const Bytes value(request_bytes_max / 2, 'x');
+  const Bytes value(large_bytes_max / 2, 'x');
   resp::write_request(std::vector<BytesView>{"set", "a", value}, request);
   ASSERT_EQ(client("multi"), "OK");
   ASSERT_TRUE(client.write(request + request));

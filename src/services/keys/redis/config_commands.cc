@@ -44,7 +44,7 @@ constexpr Setting settings[] = {
     {"maxmemory-policy", "noeviction", replicated},
     {"maxmemory-samples", "5", tuning},
     {"notify-keyspace-events", "", replicated},
-    {"proto-max-bulk-len", "14680064"},
+    {"proto-max-bulk-len", "167772160"},
     {"save", ""},
     {"set-max-intset-entries", "512", tuning},
     {"slowlog-log-slower-than", "10000", slow_log},
@@ -57,7 +57,7 @@ constexpr Setting settings[] = {
     {"zset-max-ziplist-entries", "128", tuning},
     {"zset-max-ziplist-value", "64", tuning},
 };
-static_assert(request_bytes_max == 14680064);
+static_assert(large_bytes_max == 167772160);
 constexpr size_t setting_bytes_max = 64;
 
 std::unexpected<Error> set_failed(std::string_view name, std::string_view why) {

@@ -53,6 +53,10 @@ Task<Result<Bytes>> KeyGroups::propose(uint32_t group, const Calls& calls) {
   return set_.propose(group, std::move(entry), deadline());
 }
 
+void KeyGroups::propose_in_background(uint32_t group, const proto::Entry& entry) {
+  if (!is_stopped_) tasks_.spawn(without_outcome(propose(group, entry)));
+}
+
 Task<Result<OutcomePtr>> KeyGroups::write(uint32_t group, const Calls& calls) {
   constexpr Duration room_poll = 5ms;
   for (std::optional<Instant> until;; co_await sleep_for(room_poll)) {
@@ -129,7 +133,7 @@ void KeyGroups::leave_lines(uint32_t group, uint64_t ticket) {
   proto::Entry entry;
   entry.set_leave(ticket);
   // If that fails, other clients overtake the ticket.
-  tasks_.spawn(without_outcome(propose(group, entry)));
+  propose_in_background(group, entry);
 }
 
 void KeyGroups::begin_evicting(uint32_t group) {
@@ -194,10 +198,10 @@ NodeId KeyGroups::primary(uint32_t group) const {
   return found->has_replica(found->leader) ? found->leader : found->replicas.front();
 }
 
-Task<OutcomePtr> KeyGroups::read_replica(uint32_t group, const Calls& calls) {
+Task<OutcomePtr> KeyGroups::read_replica(uint32_t group, const Calls& calls, Stage::Mode mode, Stage::Room room) {
   OutcomePtr outcome;
   const auto read = [&] {
-    if (const Machine* own = replica(group)) outcome = own->read(calls, Stage::Mode::trial);
+    if (const Machine* own = replica(group)) outcome = own->read(calls, mode, room);
   };
   if (!co_await context_.member.local_groups.read(set_.id(group), std::ref(read))) co_return nullptr;
   co_return outcome;

@@ -21,6 +21,8 @@ class KeyGroups {
   /// Through the log. It is queued by this call, before the task is awaited. After `timeout` it may have taken effect.
   Task<Result<Bytes>> propose(uint32_t group, const proto::Entry& entry);
   Task<Result<Bytes>> propose(uint32_t group, const Calls& calls);
+  /// The same, where a failure does no harm.
+  void propose_in_background(uint32_t group, const proto::Entry& entry);
   /// The same, which waits for room, with the outcome decoded.
   Task<Result<OutcomePtr>> write(uint32_t group, const Calls& calls);
   /// A linearizable read. Reads that the leader cannot run at once wait, and share the next question.
@@ -53,7 +55,7 @@ class KeyGroups {
   /// Null if this node has none, or while it is being restored. Not to be used after a co_await.
   const Machine* replica(uint32_t group) const;
   /// A stale read of it. Null where there is none.
-  Task<OutcomePtr> read_replica(uint32_t group, const Calls& calls);
+  Task<OutcomePtr> read_replica(uint32_t group, const Calls& calls, Stage::Mode mode, Stage::Room room);
   bool lacks_disk() const { return room_.is_lacking(); }
 
   GroupSet& set() { return set_; }

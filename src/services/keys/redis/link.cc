@@ -38,7 +38,7 @@ Link::Link(Server& server, std::unique_ptr<Stream> stream)
 
 void Link::trust() {
   is_trusted_ = true;
-  reader_.bytes_max = request_bytes_max;
+  reader_.bytes_max = large_bytes_max;
 }
 
 void Link::set_blocked(bool is_blocked) {
@@ -64,7 +64,7 @@ Status Link::take_requests() {
     BytesView rest = input_.rest();
     Result<std::optional<Bytes>> request = reader_.take(rest);
     input_.take(input_.rest().size() - rest.size());
-    TRY_STATUS(request);
+    if (!request) return fail(std::move(request.error()));
     if (!*request) break;
     request_bytes_ += request_overhead_bytes + requests_.emplace_back(std::move(**request)).size();
   }
@@ -134,6 +134,34 @@ void Link::pop(size_t count) {
   room_.wake_all();
 }
 
+Bytes Link::pop_first() {
+  Bytes first = std::exchange(requests_.front(), {});
+  request_bytes_ -= first.size();
+  pop(1);
+  return first;
+}
+
+void Link::add(Bytes&& replies) {
+  if (replies.size() <= read_ahead_bytes) [[likely]] {
+    output() += replies;
+    return;
+  }
+  replies.insert(0, output());
+  output() = std::move(replies);
+}
+
+Task<void> Link::await_reply_turn() {
+  awaits_large_reply_ = true;
+  (void)reply_claim_.set(0);
+  if (!reply_claim_.set(large_bytes_max)) co_await reply_claim_.wait();
+}
+
+void Link::keep_reply_turn(size_t bytes) {
+  awaits_large_reply_ = false;
+  // After a lapse it joins the line again, which holds up nobody once the reply is sent.
+  (void)reply_claim_.set(bytes);
+}
+
 void Link::flush() {
   pipeline_.flush();
   account();
@@ -154,6 +182,7 @@ Task<void> Link::follow_backlog() {
   for (; pipeline_.backlog() > 0 && !pipeline_.closed(); account()) co_await pipeline_.progress();
   account();
   backlog_turn_.release();
+  if (!awaits_large_reply_) (void)reply_claim_.set(0);
   follows_backlog_ = false;
 }
 

@@ -22,8 +22,16 @@ class Link {
   std::deque<Bytes>& requests() { return requests_; }
   /// The first so many are answered.
   void pop(size_t count);
+  /// The same for one, which is returned.
+  Bytes pop_first();
 
   Bytes& output() { return pipeline_.output(); }
+  /// Appends them to the output, and copies no large ones.
+  void add(Bytes&& replies);
+  /// Waits until no other connection of the node has a large reply, or its turn has lapsed.
+  Task<void> await_reply_turn();
+  /// The turn lasts until so many bytes are sent.
+  void keep_reply_turn(size_t bytes);
   /// Sends the output.
   void flush();
   /// The same, and waits until the client has taken most of it. Errors: closed; timeout, after a minute.
@@ -71,6 +79,8 @@ class Link {
   MemoryShare::Hold held_{&server_.memory};
   Semaphore::Permit large_request_turn_, backlog_turn_;
   LargeRequests::Claim claim_{server_.context.large_requests};
+  LargeRequests::Claim reply_claim_{&server_.large_replies};
+  bool awaits_large_reply_ = false;
   WaitQueue room_;
   TaskGroup tasks_;
 };

@@ -5,6 +5,8 @@
 #include "services/keys/commands/channels.h"
 #include "services/keys/commands/waiters.h"
 #include "services/keys/defects.h"
+#include "services/keys/redis/pieces.h"
+#include "services/keys/resp/request.h"
 #include "services/keys/store/layout.h"
 
 namespace asterism::keys {
@@ -19,6 +21,7 @@ Status parse(BytesView bytes, google::protobuf::MessageLite& message) {
 }
 
 Bytes holder_timer(uint64_t holder) { return layout::of('o', {holder}); }
+Bytes pieces_timer(uint64_t id) { return layout::of(layout::piece_kind, {id}); }
 
 }  // namespace
 
@@ -105,13 +108,42 @@ Result<Bytes> Machine::take(BytesView command) {
 }
 
 Result<Bytes> Machine::take_calls(BytesView bytes) {
-  TRY(const Calls calls, Calls::in(bytes));
+  TRY(Calls calls, Calls::in(bytes));
+  return calls.uploaded_pieces == 0 ? run_logged(calls) : take_upload(calls);
+}
+
+Result<Bytes> Machine::take_upload(Calls& calls) {
+  claim_much_memory();
+  const Result<Bytes> requests = pieces::join(records_, calls.upload, calls.uploaded_pieces);
+  TRY_STATUS(drop_pieces(calls.upload, calls.uploaded_pieces));
+  if (!requests) return fail(requests.error());
+  resp::unpack(*requests, calls.requests);
+  return run_logged(calls);
+}
+
+Status Machine::expire_pieces_later(uint64_t id, uint64_t count) {
+  proto::Entry drop;
+  drop.mutable_drop_pieces()->set_id(id);
+  drop.mutable_drop_pieces()->set_index(count);
+  return set_timer(pieces_timer(id), {now().us + pieces::lifetime / 1us}, drop.SerializeAsString());
+}
+
+Status Machine::drop_pieces(uint64_t id, uint64_t count) {
+  shared_.room.note_change();
+  TRY_STATUS(cancel_timer(pieces_timer(id)));
+  return pieces::remove(records_, id, count);
+}
+
+Result<Bytes> Machine::run_logged(const Calls& calls) {
   hot_keys_.note(calls, shared_.clock.now());
+  // A large reply is stored until its node has fetched it.
+  const bool has_room = level() >= cache_feature_level && !calls.wants_small_reply && !calls.lacks_disk;
   const Stage stage{.map = records_,
                     .head = head_,
                     .now_ms = entry_ms(),
                     .group = number(),
                     .mode = Stage::Mode::write,
+                    .room = has_room ? Stage::Room::large : Stage::Room::small,
                     .commit = [this](Keyspace& keys) { return committer_.commit_within_limit(keys); },
                     .level = level(),
                     .on_costly =
@@ -124,6 +156,11 @@ Result<Bytes> Machine::take_calls(BytesView bytes) {
   Outcome outcome;
   run_calls(stage, calls, outcome);
   has_unsaved_head_ |= head_.version != version;
+  if (has_room && outcome.replies.size() > reply_bytes_max) {
+    outcome.stored_pieces = pieces::count_for(outcome.replies.size());
+    TRY_STATUS(expire_pieces_later(calls.seed, outcome.stored_pieces));
+    TRY_STATUS(pieces::store(records_, calls.seed, std::exchange(outcome.replies, {})));
+  }
   return outcome.encode();
 }
 
@@ -132,6 +169,16 @@ Result<Bytes> Machine::take_other(const proto::Entry& entry) {
   if (entry.has_evict()) {
     has_unsaved_head_ = true;
     TRY_STATUS(committer_.evict(entry.evict(), entry_ms()));
+    return Bytes();
+  }
+  if (entry.has_piece()) {
+    const proto::Piece& piece = entry.piece();
+    TRY_STATUS(expire_pieces_later(piece.id(), piece.index() + 1));
+    TRY_STATUS(records_.write(layout::piece(piece.id(), piece.index()), piece.bytes()));
+    return Bytes();
+  }
+  if (entry.has_drop_pieces()) {
+    TRY_STATUS(drop_pieces(entry.drop_pieces().id(), entry.drop_pieces().index()));
     return Bytes();
   }
   Keyspace keys(records_, head_, entry_ms());
@@ -188,7 +235,8 @@ Result<Bytes> Machine::take_restore(const proto::Restore& restore) {
   if (restore.token() != restoring_) return fail(ErrorCode::already_exists, "another restore of the keys has begun");
   if (restore.step() == proto::Restore::CLEAR) return clear_some(restore.from());
   for (const proto::Pair& pair : restore.pairs())
-    if (pair.key() != layout::restoring()) TRY_STATUS(records_.write(pair.key(), pair.value()));
+    if (pair.key() != layout::restoring() && !pair.key().starts_with(layout::piece_kind))
+      TRY_STATUS(records_.write(pair.key(), pair.value()));
   if (restore.step() == proto::Restore::PUT) return Bytes();
 
   TRY_STATUS(records_.write(layout::restoring(), std::nullopt));
@@ -207,13 +255,15 @@ Result<Bytes> Machine::take_restore(const proto::Restore& restore) {
   return Bytes();
 }
 
-OutcomePtr Machine::read(const Calls& calls, Stage::Mode mode, std::function<void()> on_costly) const {
+OutcomePtr Machine::read(const Calls& calls, Stage::Mode mode, Stage::Room room,
+                         std::function<void()> on_costly) const {
   if (mode == Stage::Mode::read) hot_keys_.note(calls, shared_.clock.now());
   const Stage stage{.map = records_,
                     .head = head_,
                     .now_ms = clock_ms(),
                     .group = number(),
                     .mode = mode,
+                    .room = calls.wants_small_reply ? Stage::Room::small : room,
                     .on_costly = std::move(on_costly),
                     .counts = mode == Stage::Mode::read ? &committer_.counts : nullptr,
                     .uses = &uses_};
@@ -228,7 +278,7 @@ Result<Bytes> Machine::answer_reads(BytesView reads) const {
   ProtoReader field(reads);
   while (field.next()) {
     TRY(const Calls calls, Calls::in(field.bytes()));
-    const Bytes outcome = read(calls, Stage::Mode::read, [&] { was_costly = true; })->encode();
+    const Bytes outcome = read(calls, Stage::Mode::read, Stage::Room::on_request, [&] { was_costly = true; })->encode();
     append_fields(answer, [&](auto& out) { out.item(proto::Outcomes::kOutcomesFieldNumber, outcome); });
     if (answer.size() >= answers_bytes_wanted || was_costly || !spend_work(1)) break;
   }
@@ -280,6 +330,11 @@ Result<std::optional<Bytes>> Machine::answer(BytesView bytes) const {
       return head_.encode();
     case proto::Question::kStatistics:
       return answer_statistics();
+    case proto::Question::kPiece: {
+      proto::Piece wanted;
+      TRY_STATUS(parse(kind.bytes(), wanted));
+      return pieces::read(records_, wanted.id(), wanted.index());
+    }
     case proto::Question::kVictims: {
       Keyspace keys(records_, head_, clock_ms());
       if (head_.settings.bytes_max == 0) return Bytes();

@@ -43,7 +43,8 @@ class Machine final : public GroupMachine {
   /// Errors: unavailable, while a backup is being restored.
   Status check_whole() const;
   /// On this replica as it is, within LocalGroups::read(). Not for Stage::Mode::write.
-  OutcomePtr read(const Calls& calls, Stage::Mode mode, std::function<void()> on_costly = {}) const;
+  OutcomePtr read(const Calls& calls, Stage::Mode mode, Stage::Room room = Stage::Room::on_request,
+                  std::function<void()> on_costly = {}) const;
 
  private:
   Result<Bytes> take(BytesView command) override;
@@ -52,6 +53,10 @@ class Machine final : public GroupMachine {
   Status end_entry() override;
 
   Result<Bytes> take_calls(BytesView bytes);
+  Result<Bytes> take_upload(Calls& calls);
+  Result<Bytes> run_logged(const Calls& calls);
+  Status expire_pieces_later(uint64_t id, uint64_t count);
+  Status drop_pieces(uint64_t id, uint64_t count);
   Result<Bytes> take_other(const proto::Entry& entry);
   Result<Bytes> take_subscribe(const proto::Subscribe& change);
   Result<Bytes> take_restore(const proto::Restore& restore);

@@ -21,6 +21,7 @@ Calls Server::begin_calls(const std::optional<Principal>& user) const {
   Calls calls;
   calls.seed = context.random.next();
   calls.lacks_disk = groups.lacks_disk();
+  calls.wants_small_reply = true;
   if (!user) return calls;
   static const auto resources = [] {
     std::array<std::string, channels_database + 1> paths;
@@ -42,13 +43,14 @@ Calls Server::begin_calls(const std::optional<Principal>& user) const {
 }
 
 Task<Result<OutcomePtr>> Server::run(uint32_t group, const Calls& calls, bool writes) {
-  if (!writes) {
+  const bool is_large = LargeCalls::have_large_requests(calls);
+  if (!writes && !is_large) {
     if (const Machine* own = context.defects.has(defect::read_own_keys) ? groups.replica(group) : nullptr)
       co_return own->read(calls, Stage::Mode::trial);
     CO_TRY(OutcomePtr outcome, co_await groups.read(group, calls));
-    if (!outcome->needs_log || outcome->answered > 0) co_return outcome;
+    if (!outcome->needs_log || outcome->answered > 0 || outcome->needs_room) co_return outcome;
   }
-  CO_TRY(OutcomePtr outcome, co_await groups.write(group, calls));
+  CO_TRY(OutcomePtr outcome, co_await (is_large ? large.write(group, calls) : groups.write(group, calls)));
   if (!outcome->forwards.empty()) {
     // One transaction, so that all of them run. Messages are delivered at most once, so an error is dropped.
     const Calls published{.requests = {outcome->forwards.begin(), outcome->forwards.end()}, .is_transaction = true};

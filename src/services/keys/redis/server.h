@@ -2,8 +2,10 @@
 #pragma once
 
 #include "front/access/request_limits.h"
+#include "front/clients/large_requests.h"
 #include "front/clients/memory_share.h"
 #include "services/keys/redis/activity.h"
+#include "services/keys/redis/large_calls.h"
 #include "services/keys/redis/lines.h"
 #include "services/keys/redis/replicas.h"
 #include "services/keys/redis/sentinel.h"
@@ -28,14 +30,14 @@ struct Server {
 
   explicit Server(ServiceContext given) : context(std::move(given)) {}
 
-  /// Calls with the rights of this user; without one, with all.
+  /// Calls with the rights of this user; without one, with all. They want small replies.
   Calls begin_calls(const std::optional<Principal>& user) const;
   /// For what shows the names or values of all keys. Errors: invalid_argument (NOPERM).
   Status check_reads_all(const std::optional<Principal>& user, bool is_cluster) const;
   FeatureLevel level() const { return context.member.cluster.level(); }
   /// No other node makes this id of any number.
   uint64_t unique_id(uint64_t number) const { return uint64_t{context.self.value} * 10'000'000'000 + number; }
-  /// Reads or writes as the requests demand. Errors: those of KeyGroups.
+  /// Reads or writes as the requests demand. See Outcome::lacks_replies(). Errors: those of LargeCalls.
   Task<Result<OutcomePtr>> run(uint32_t group, const Calls& calls, bool writes);
   /// Whether audit() may have something to record.
   static bool may_have_acts(const Result<OutcomePtr>& ran) { return !ran || !(*ran)->acts.empty(); }
@@ -48,6 +50,7 @@ struct Server {
 
   const ServiceContext context;
   KeyGroups groups{context};
+  LargeCalls large{context, groups};
   Replicas replicas{context, groups};
   Lines lines;
   RequestLimits limits{context.access};
@@ -57,6 +60,8 @@ struct Server {
   MemoryShare memory{context.memory_bytes};
   Subscribers subscribers{context, groups, memory};
   Semaphore large_request_turn{1}, backlog_turn{1};
+  /// One connection at a time gets a large reply.
+  LargeRequests large_replies{context.executor, 0};
   std::vector<Bytes> spare_buffers;
 
   std::map<uint64_t, Client*> clients;

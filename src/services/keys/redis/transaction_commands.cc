@@ -1,4 +1,5 @@
 // MULTI, EXEC and WATCH. Client::enqueue() takes the commands between them.
+#include "engine/runtime/slices.h"
 #include "services/keys/commands/table.h"
 #include "services/keys/defects.h"
 #include "services/keys/redis/local_commands.h"
@@ -6,8 +7,6 @@
 namespace asterism::keys::local::transactions {
 
 namespace {
-
-constexpr size_t watched_overhead_bytes = 64;
 
 Status multi(Request& request) {
   if (request.client.transaction) return refuse("ERR MULTI calls can not be nested");
@@ -90,15 +89,17 @@ Task<Status> exec(Request& request) {
   CO_TRY(const uint32_t group, co_await group_of(client, slot));
   calls.is_transaction = true;
   size_t bytes = 0;
+  Slicer slicer;
   for (Bytes& each : transaction.requests) {
     each = co_await run_locally(client, std::move(each));
     calls.requests.push_back(each);
     bytes += each.size();
-    if (bytes > request_bytes_max)
-      co_return refuse("ERR the replies of a transaction have at most {} bytes", reply_bytes_max);
+    if (bytes > large_bytes_max)
+      co_return refuse("ERR the replies of a transaction have at most {} bytes", large_bytes_max);
+    co_await slicer.after_item();
   }
   CO_TRY(const OutcomePtr outcome, co_await client.run(group, calls, transaction.writes));
-  request.reply.buffer() += outcome->replies;
+  request.reply.buffer() = std::move(outcome->replies);
   co_return Status();
 }
 

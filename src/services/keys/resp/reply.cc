@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <charconv>
 
+#include "services/keys/resp/large_bytes.h"
+
 namespace asterism::keys::resp {
 
 std::string format_double(double number) { return fmt::format("{:.17g}", number); }
@@ -26,6 +28,11 @@ void Reply::line(char type, BytesView text) {
 
 void Reply::sized(char type, BytesView prefix, BytesView bytes) {
   head(type, static_cast<int64_t>(prefix.size() + bytes.size()));
+  if (out_.size() + bytes.size() > slice_bytes) [[unlikely]] {
+    append_in_slices(out_.append(prefix), bytes);
+    out_.append("\r\n");
+    return;
+  }
   // The line's end would otherwise cause a second copy of a large value.
   if (bytes.size() > out_.capacity()) out_.reserve(out_.size() + prefix.size() + bytes.size() + 2);
   out_.append(prefix).append(bytes).append("\r\n");

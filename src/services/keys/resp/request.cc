@@ -132,6 +132,8 @@ Result<std::optional<Bytes>> RequestReader::take(BytesView& in) {
     if (in.empty()) return std::nullopt;
     if (bytes_left_ > 0) {
       const BytesView piece = in.substr(0, bytes_left_);
+      // Growing by steps would copy so much at once that it holds the loop. Untouched room takes no memory.
+      if (packed_.size() > request_bytes_max) packed_.reserve(bytes_max + varint_bytes_max);
       packed_.append(piece.substr(0, bytes_left_ - std::min(bytes_left_, crlf_bytes)));
       bytes_left_ -= piece.size();
       in.remove_prefix(piece.size());

@@ -10,17 +10,18 @@ bool Budget::report_work() {
 }
 
 Status Budget::check() {
-  if (work_ > work_max || (reply_ != nullptr && reply_->size() > reply_bytes_max)) return exceeded();
+  if (work_ > work_max || (reply_ != nullptr && reply_->size() > reply_limit())) return exceeded();
   if (report_work() && (held_bytes_ <= much_memory_bytes || claim_much_memory())) return {};
   return fail(ErrorCode::closed, "the command was stopped");
 }
 
-Status Budget::exceeded() const {
+Status Budget::exceeded() {
   constexpr std::string_view advice = "nothing was changed; work in smaller pieces, as with SCAN or a range";
-  if (held_bytes_ > held_bytes_max)
-    return fail(ErrorCode::too_large, "the command needs more than {} MiB of memory; {}", held_bytes_max >> 20, advice);
+  lacks_room = work_ <= work_max;
+  if (held_bytes_ > held_limit())
+    return fail(ErrorCode::too_large, "the command needs more than {} MiB of memory; {}", held_limit() >> 20, advice);
   if (work_ > work_max) return fail(ErrorCode::too_large, "the command reads or writes too much at once; {}", advice);
-  return fail(ErrorCode::too_large, "the reply would have more than {} MiB; {}", reply_bytes_max >> 20, advice);
+  return fail(ErrorCode::too_large, "the reply would have more than {} MiB; {}", reply_limit() >> 20, advice);
 }
 
 }  // namespace asterism::keys

@@ -1,5 +1,6 @@
 #include "services/keys/store/key.h"
 
+#include "services/keys/resp/large_bytes.h"
 #include "services/keys/store/keyspace.h"
 
 namespace asterism::keys {
@@ -94,15 +95,19 @@ Result<Bytes> Key::read(uint64_t offset, uint64_t size) {
   size = std::min(size, length() - offset);
   if (!is_chunked()) return text_.substr(offset, size);
   if (size > chunk_bytes) TRY_STATUS(keyspace_->draft.budget.hold(size));
-  Bytes bytes(size, '\0');
+  Bytes bytes;
+  bytes.reserve(size);
   TRY(const uint64_t from, members.rank_of(chunk_key(offset / chunk_bytes)));
   TRY(const uint64_t to, members.rank_of(chunk_key((offset + size + chunk_bytes - 1) / chunk_bytes)));
   TRY_STATUS(members.visit(from, to, [&](BytesView key, BytesView chunk) {
     const uint64_t start = load_big_endian<uint32_t>(key.data()) * chunk_bytes;
     const uint64_t first = std::max(start, offset), end = std::min(start + chunk.size(), offset + size);
-    if (first < end) chunk.copy(bytes.data() + (first - offset), end - first, first - start);
+    if (first >= end) return true;
+    extend_in_slices(bytes, first - offset);
+    bytes.append(chunk, first - start, end - first);
     return true;
   }));
+  extend_in_slices(bytes, size);
   return bytes;
 }
 

@@ -53,6 +53,9 @@ inline Bytes expiry(uint64_t time_ms, uint64_t space, BytesView name) {
 inline constexpr BytesView counted_from = "k", counted_to = "y";
 /// The first key and the end of a range that is still to be deleted: pages, or records with their trees.
 inline Bytes garbage(uint64_t number) { return of('g', {number}); }
+/// A part of a large request or reply (redis/pieces.h).
+inline constexpr char piece_kind = 'b';
+inline Bytes piece(uint64_t id, uint64_t index) { return of(piece_kind, {id, index}); }
 /// For WATCH of a missing key: the version at which a key of the same bucket was last deleted, as a varint.
 inline Bytes deletion(uint64_t space, BytesView name) { return of('d', {(xxh3(name) + space) % 65'536}); }
 

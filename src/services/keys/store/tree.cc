@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "engine/base/assert.h"
+#include "services/keys/resp/large_bytes.h"
 #include "services/keys/store/layout.h"
 
 namespace asterism::keys {
@@ -12,6 +13,20 @@ namespace {
 constexpr size_t cached_pages_max = 1024;
 constexpr uint64_t step_work = 4;
 constexpr size_t usual_height_max = 4;
+
+/// The records of a long value, which have consecutive numbers. In a leaf's entry the bits of `page` from
+/// `count_shift` on say how many follow the first.
+struct ValueRecords {
+  static constexpr size_t bytes_each = 1 << 20;
+  static constexpr unsigned count_shift = 48;
+
+  uint64_t first = 0, count = 0;
+
+  static ValueRecords in(uint64_t page) {
+    return {.first = page % (uint64_t{1} << count_shift), .count = page == 0 ? 0 : 1 + (page >> count_shift)};
+  }
+  uint64_t page() const { return first | (count - 1) << count_shift; }
+};
 
 bool is_too_large(const Page& page) {
   // Each half of an inner page needs two children, or the tree would grow in height only.
@@ -130,7 +145,16 @@ Result<Tree::Path> Tree::path_to_rank(uint64_t rank) {
 }
 
 Result<Bytes> Tree::value_of(const Page::Entry& entry) {
-  return entry.page == 0 ? Bytes(entry.value) : read(entry.page);
+  if (entry.page == 0) return Bytes(entry.value);
+  const ValueRecords records = ValueRecords::in(entry.page);
+  if (records.count == 1) return read(records.first);
+  Bytes value;
+  value.reserve(records.count * ValueRecords::bytes_each);
+  for (uint64_t i = 0; i < records.count; ++i) {
+    TRY(const Bytes piece, read(records.first + i));
+    value += piece;
+  }
+  return value;
 }
 
 Result<Tree::Item> Tree::at(uint64_t rank) {
@@ -154,7 +178,7 @@ Status Tree::visit(uint64_t from, uint64_t to, const Visit& visit, Direction dir
       TRY_STATUS(draft_->budget.spend(1));
       Bytes long_value;
       if (entry.page != 0) {
-        TRY(long_value, read(entry.page));
+        TRY(long_value, value_of(entry));
       }
       if (!visit(entry.key, entry.page != 0 ? long_value : entry.value)) return {};
     }
@@ -169,7 +193,7 @@ Result<std::vector<Tree::Item>> Tree::gather(uint64_t from, uint64_t to, Directi
   items.reserve(std::min(to - std::min(from, to), held_bytes_max / sizeof(Item)));
   Status held;
   const auto add = [&](BytesView key, BytesView value) {
-    items.push_back({Bytes(key), Bytes(value)});
+    items.push_back({Bytes(key), copy_in_slices(value)});
     return (held = draft_->budget.hold(key.size() + value.size())).has_value();
   };
   TRY_STATUS(visit(from, to, add, direction));
@@ -190,15 +214,36 @@ Result<std::optional<Bytes>> Tree::get(BytesView key) {
   return value_of(path.entry());
 }
 
+Status Tree::free_value(Page::Entry& entry) {
+  const ValueRecords records = ValueRecords::in(std::exchange(entry.page, 0));
+  for (uint64_t i = 0; i < records.count; ++i)
+    TRY_STATUS(draft_->put(layout::page(number_, records.first + i), std::nullopt));
+  return {};
+}
+
+Status Tree::set_large_value(Page::Entry& entry, BytesView value) {
+  TRY_STATUS(free_value(entry));
+  ValueRecords records{.first = pages_made_ + 1};
+  for (size_t offset = 0; offset < value.size(); offset += ValueRecords::bytes_each, ++records.count) {
+    const uint64_t number = new_page_number();
+    TRY_STATUS(draft_->put(layout::page(number_, number), Bytes(value.substr(offset, ValueRecords::bytes_each))));
+  }
+  entry.page = records.page();
+  entry.value = {};
+  return {};
+}
+
 /// The entry then views the value.
 Status Tree::set_value(Page::Entry& entry, BytesView value) {
   if (value.size() > inline_value_bytes_max) {
+    if (value.size() > ValueRecords::bytes_each && draft_->budget.is_large) return set_large_value(entry, value);
+    if (ValueRecords::in(entry.page).count > 1) TRY_STATUS(free_value(entry));
     if (entry.page == 0) entry.page = new_page_number();
     entry.value = {};
     return draft_->put(layout::page(number_, entry.page), Bytes(value));
   }
   entry.value = value;
-  return entry.page == 0 ? Status() : draft_->put(layout::page(number_, std::exchange(entry.page, 0)), std::nullopt);
+  return entry.page == 0 ? Status() : free_value(entry);
 }
 
 /// Moves the upper part of the page to a new one, and returns the entry for that.
@@ -236,6 +281,10 @@ void Tree::split_upwards(Path& path) {
 }
 
 Status Tree::insert_at(Path& path, BytesView key, BytesView value) {
+  // A page must fit into a message between nodes. The number leaves room for what is stored before a name.
+  if (key.size() > request_bytes_max + 1024 && draft_->budget.is_large)
+    return fail(ErrorCode::too_large, "a field's name or a member of a set has at most {} MiB; nothing was changed",
+                request_bytes_max >> 20);
   Page::Entry entry{.key = key};
   TRY_STATUS(set_value(entry, value));
   for (const auto [node, index] : path.steps) {

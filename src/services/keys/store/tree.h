@@ -87,6 +87,8 @@ class Tree {
   Result<Path> path_to_key(BytesView key);
   Result<Path> path_to_rank(uint64_t rank);
   Result<Bytes> value_of(const Page::Entry& entry);
+  Status free_value(Page::Entry& entry);
+  Status set_large_value(Page::Entry& entry, BytesView value);
   Status set_value(Page::Entry& entry, BytesView value);
   Status insert_at(Path& path, BytesView key, BytesView value);
   Status replace_at(Path& path, BytesView value);

@@ -1,0 +1,38 @@
+// Calls whose requests or replies exceed an entry of the log (docs/design/keys.md#large-values).
+#pragma once
+
+#include "services/keys/redis/groups.h"
+
+namespace asterism::keys {
+
+/// Errors of its tasks: those of KeyGroups. Used by one core.
+class LargeCalls {
+ public:
+  /// Both must outlive it.
+  LargeCalls(const ServiceContext& context, KeyGroups& groups) : context_(context), groups_(groups) {}
+
+  static bool have_large_requests(const Calls& calls) {
+    constexpr size_t slack_bytes = 64;  // so that none is large that earlier releases took
+    size_t bytes = 0;
+    for (const BytesView request : calls.requests) bytes += request.size() + sizeof(uint64_t);
+    for (const proto::Watched& key : calls.watched) bytes += key.name().size() + watched_overhead_bytes;
+    return bytes > request_bytes_max + slack_bytes;
+  }
+
+  /// As KeyGroups::write(), for large requests. Errors also: invalid_argument, with the text of an error reply.
+  Task<Result<OutcomePtr>> write(uint32_t group, const Calls& calls);
+  /// For an outcome of these calls that lacks_replies(): the whole one.
+  Task<Result<OutcomePtr>> complete(uint32_t group, const Calls& calls, OutcomePtr outcome);
+
+ private:
+  Task<Status> upload(uint32_t group, const Calls& calls, proto::Piece& next);
+  Task<Status> send_piece(uint32_t group, proto::Piece& piece);
+  Task<OutcomePtr> read_here(uint32_t group, const Calls& calls, uint64_t version);
+  Task<Result<Bytes>> download(uint32_t group, uint64_t id, uint64_t count);
+  void drop(uint32_t group, uint64_t id, uint64_t count);
+
+  const ServiceContext& context_;
+  KeyGroups& groups_;
+};
+
+}  // namespace asterism::keys
