@@ -248,6 +248,24 @@ def test_clients_log_in_as_roles_over_tls(tmp_path):
         assert login(username="admin", password="lovelace-1815", db=1).set("secret", 1) and admin.set("open", 1)
         assert next_message(events)["data"] == b"open"
         assert grace.set("a", 2) and grace.publish("news", "x") == 0
+
+        statement("CREATE ROLE shop WITH LOGIN = true AND PASSWORD = 'algol-1958'; GRANT ALL ON KEY 'cart:*' TO shop; "
+                  "GRANT SELECT ON KEY 'a' TO shop; GRANT ALL ON CHANNEL 'carts.*' TO shop")
+        shop = login(username="shop", password="algol-1958")
+        carts = shop.pubsub()
+        carts.psubscribe("carts.?")
+        assert next_message(carts)["type"] == "psubscribe"
+        assert shop.transaction(lambda queued: (queued.multi(), queued.set("cart:1", 1)), "cart:1", "a") == [True]
+        assert shop.publish("carts.1", "x") == 1 and next_message(carts)["data"] == b"x"
+        for words in ("SET a 1", "GET open", "WATCH open", "PUBLISH news x", "SUBSCRIBE news", "PSUBSCRIBE cart*", "KEYS *"):
+            with pytest.raises(redis.exceptions.NoPermissionError):
+                shop.execute_command(*words.split())
+        assert shop.acl_list() == ["user shop on ~cart:* %R~a &carts.* +@all -@admin"]
+        assert admin.acl_users() == ["admin", "grace", "shop"] and shop.acl_getuser("admin") is None
+        assert admin.acl_list()[:2] == ["user admin on ~* &* +@all", "user grace on &* +@all -@admin (db=0 ~* +@all -@admin)"]
+        statement("GRANT SELECT ON ALL KEYS TO shop")
+        assert shop.get("open") == b"1"
+
         statement("DROP ROLE grace")
         with pytest.raises(redis.RedisError):
             grace.get("a")

@@ -4,6 +4,7 @@
 
 #include "engine/base/assert.h"
 #include "engine/base/hash.h"
+#include "services/keys/commands/grants.h"
 #include "services/keys/commands/members.h"
 #include "services/keys/commands/table.h"
 #include "services/keys/commands/waiters.h"
@@ -65,6 +66,24 @@ Result<uint32_t> Call::database() {
   if (caller.is_sharded() && number != 0) return refuse("ERR another database than 0 is not allowed in cluster mode");
   if (number < 0 || number >= databases) return refuse("ERR DB index is out of range");
   return static_cast<uint32_t>(number);
+}
+
+Status Call::check_key(uint32_t database, BytesView name) {
+  const bool writes = command.has(flag::writes);
+  const Status on_all =
+      writes && keys.check_readable(database) ? keys.check_writable(database) : keys.check_readable(database);
+  if (on_all || caller.grants.empty()) return on_all;
+  TRY_STATUS(budget().spend(caller.grants.size() / 32));
+  if (grants_key(caller.grants, name, writes)) return {};
+  return refuse("NOPERM this user has no permissions to access one of the keys used as arguments");
+}
+
+/// For keys that no argument names, such as those of SORT's patterns. The command may have changed others already.
+Status Call::guard(BytesView name) {
+  const Status allowed = check_key(caller.database, name);
+  if (allowed || allowed.error().code != ErrorCode::invalid_argument) return allowed;
+  return fail(ErrorCode::unauthorized,
+              "this user has no permissions for a key that the command uses; nothing was changed");
 }
 
 uint64_t Call::random(uint64_t bound) { return xxh3(BytesView(), ++caller.seed) % bound; }

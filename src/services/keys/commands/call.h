@@ -37,6 +37,8 @@ struct Caller {
   /// See waiters.h. The ticket is 0 until the command has blocked.
   bool waits_in_line = false, overtakes = false;
   uint64_t ticket = 0;
+  /// See grants.h. They count where Keyspace denies a database or the channels.
+  BytesView grants{};
 
   // Set by commands.
 
@@ -91,8 +93,16 @@ class Call : public ArgumentReader {
 
   /// Takes the number of one.
   Result<uint32_t> database();
-  Result<Key> open(BytesView name) { return keys.open(caller.database, name); }
-  Result<Key> open(BytesView name, Type type) { return keys.open(caller.database, name, type); }
+  /// Whether the caller may use the key as this command does. Errors: invalid_argument (NOPERM).
+  Status check_key(uint32_t database, BytesView name);
+  Result<Key> open(BytesView name) {
+    if (!caller.grants.empty()) TRY_STATUS(guard(name));
+    return keys.open(caller.database, name);
+  }
+  Result<Key> open(BytesView name, Type type) {
+    if (!caller.grants.empty()) TRY_STATUS(guard(name));
+    return keys.open(caller.database, name, type);
+  }
   /// Opens the key that the next argument names.
   Result<Key> key(Type type) { return open(next(), type); }
   Budget& budget() { return keys.draft.budget; }
@@ -121,6 +131,9 @@ class Call : public ArgumentReader {
   Caller& caller;
   Keyspace& keys;
   resp::Reply& reply;
+
+ private:
+  Status guard(BytesView name);
 };
 
 /// Ranks in [from, to).

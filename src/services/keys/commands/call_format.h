@@ -25,6 +25,7 @@ struct Calls {
   uint64_t ticket = 0, seen_ahead = 0;
   uint64_t upload = 0, uploaded_pieces = 0;
   bool wants_small_reply = false;
+  Bytes grants{};
 
   /// Appends them to a message, as its field of this number.
   void append_to(Bytes& message, uint32_t number) const;

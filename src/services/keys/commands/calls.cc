@@ -28,7 +28,8 @@ class CallsRun {
                 .is_unlogged = stage.mode != Stage::Mode::write,
                 .waits_in_line = calls.waits_in_line && stage.level >= cache_feature_level,
                 .overtakes = calls.overtakes,
-                .ticket = calls.ticket},
+                .ticket = calls.ticket,
+                .grants = stage.level >= cache_feature_level ? BytesView(calls.grants) : BytesView()},
         outcome_(outcome),
         reply_(outcome.replies, calls.is_resp3 ? resp::Protocol::resp3 : resp::Protocol::resp2) {
     if (stage.group == standalone_group) return;

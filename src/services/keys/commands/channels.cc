@@ -6,6 +6,7 @@
 
 #include <set>
 
+#include "services/keys/commands/grants.h"
 #include "services/keys/commands/table.h"
 
 namespace asterism::keys::channels {
@@ -113,8 +114,8 @@ Result<uint64_t> send(Keyspace& keys, ChannelKind kind, BytesView channel, Bytes
 
 template <ChannelKind kind>
 Status publish_for(Call& call) {
-  TRY_STATUS(call.keys.check_writable(channels_database));
   const BytesView channel = call.next(), payload = call.next();
+  if (!grants_publishing(call.caller.grants, channel)) TRY_STATUS(call.keys.check_writable(channels_database));
   if (channel.size() > key_bytes_max) return refuse("ERR a channel's name has at most {} bytes", key_bytes_max);
   if (payload.size() > request_bytes_max && call.budget().is_large)
     return refuse("ERR a message has at most {} bytes", request_bytes_max);

@@ -38,7 +38,7 @@ Status rename(Call& call) {
 Result<Key> open_target(Call& call, uint32_t database, BytesView name, BytesView source_name) {
   if (database == call.caller.database && name == source_name)
     return refuse("ERR source and destination objects are the same");
-  TRY_STATUS(call.keys.check_writable(database));
+  TRY_STATUS(call.caller.grants.empty() ? call.keys.check_writable(database) : call.check_key(database, name));
   return call.keys.open(database, name);
 }
 

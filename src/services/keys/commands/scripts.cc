@@ -2,6 +2,7 @@
 #include "services/keys/commands/scripts.h"
 
 #include "engine/base/ascii.h"
+#include "services/keys/commands/grants.h"
 #include "services/keys/commands/table.h"
 #include "services/keys/script/script.h"
 
@@ -76,7 +77,7 @@ Status evalsha(Call& call) {
 
 Status manage(Call& call) {
   if (call.left() == 2 && call.option("load")) {
-    TRY_STATUS(call.keys.check_readable(call.caller.database));
+    if (!grants_some_key(call.caller.grants)) TRY_STATUS(call.keys.check_readable(call.caller.database));
     TRY(const Key stored, keep(call, call.next(), 0));
     return call.answer_bulk(stored.name());
   }

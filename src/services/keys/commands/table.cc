@@ -4,6 +4,7 @@
 #include "services/keys/commands/command_index.h"
 #include "services/keys/commands/events.h"
 #include "services/keys/commands/eviction.h"
+#include "services/keys/commands/grants.h"
 
 namespace asterism::keys {
 
@@ -11,17 +12,33 @@ namespace {
 
 constexpr uint64_t command_work = 5;
 
-Status admit(const Command& command, Arguments arguments, const Caller& caller, Keyspace& keys) {
-  TRY_STATUS(command.check_arity(arguments));
+Status check_rights(Call& call) {
+  const Command& command = call.command;
+  const uint32_t database = call.caller.database;
+  if (!call.caller.grants.empty()) [[unlikely]] {
+    const std::vector<BytesView> names = command.keys_in(call.arguments);
+    for (const BytesView name : names) TRY_STATUS(call.check_key(database, name));
+    // A script without keys is checked by the commands that it calls.
+    const bool is_script = command.has(flag::no_script) && command.keys.counted_at > 0;
+    if (!names.empty() || (is_script && grants_some_key(call.caller.grants))) return {};
+  }
   // Most writes tell something of what was there.
-  if (command.has(flag::reads | flag::writes)) TRY_STATUS(keys.check_readable(caller.database));
-  if (command.has(flag::writes)) TRY_STATUS(keys.check_writable(caller.database));
+  TRY_STATUS(call.keys.check_readable(database));
+  return command.has(flag::writes) ? call.keys.check_writable(database) : Status();
+}
+
+Status admit(Call& call) {
+  const Command& command = call.command;
+  const Caller& caller = call.caller;
+  Keyspace& keys = call.keys;
+  TRY_STATUS(command.check_arity(call.arguments));
+  if (command.has(flag::reads | flag::writes)) TRY_STATUS(check_rights(call));
   if (command.has(flag::grows) && caller.lacks_disk)
     return fail(ErrorCode::no_space,
                 "command not allowed while the disk is nearly full; delete keys or add disk space");
   if (command.has(flag::grows) && keys.head.settings.bytes_max != 0) TRY_STATUS(eviction::check_room(keys));
   if (!caller.is_sharded()) return {};
-  for (const BytesView key : command.keys_in(arguments))
+  for (const BytesView key : command.keys_in(call.arguments))
     if (const uint32_t slot = resp::slot_of(key); slot < caller.first_slot || slot >= caller.end_slot)
       return refuse("ERR Script attempted to access a non local key in a cluster node");
   return {};
@@ -92,7 +109,7 @@ Status execute(const Command& command, Arguments arguments, Caller& caller, Keys
   const Bytes* const outer_reply = budget.watch_reply(&reply.buffer());
   const size_t reply_start = reply.buffer().size();
   Call call(command, arguments, caller, keys, reply);
-  Status done = admit(command, arguments, caller, keys);
+  Status done = admit(call);
   keys.is_read = (command.flags & (flag::reads | flag::writes | flag::logged)) == flag::reads;
   keys.is_use = !command.has(flag::peeks);
   if (done) done = command.run(call);

@@ -29,7 +29,8 @@ bool may_see_events_of(const Principal& user, BytesView channel) {
   constexpr size_t prefix_bytes = BytesView("__keyspace@").size();
   if (!channel.starts_with("__keyspace@") && !channel.starts_with("__keyevent@")) return true;
   const BytesView database = channel.substr(prefix_bytes, channel.find('_', prefix_bytes) - prefix_bytes);
-  return user.may(Permission::read, named_resource(database_resources, std::string(database)));
+  return user.may(Permission::read, key_resources) ||
+         user.may(Permission::read, named_resource(database_resources, std::string(database)));
 }
 
 }  // namespace
@@ -88,8 +89,13 @@ void Client::end_transaction() {
   link.set_other_bytes(0);
 }
 
+bool Client::may_read_channel(BytesView channel) const {
+  return !user || user->may(Permission::read, channel_resources) ||
+         user->may(Permission::read, named_resource(channel_resources, channel));
+}
+
 void Client::deliver(const proto::Message& message, std::optional<BytesView> pattern) {
-  if (user && !is_sentinel && !user->may(Permission::read, channel_resources)) return link.close();
+  if (!is_sentinel && !may_read_channel(message.channel())) return link.close();
   if (user && !may_see_events_of(*user, message.channel())) return;
   resp::Reply out = reply();
   out.push(pattern ? 4 : 3);

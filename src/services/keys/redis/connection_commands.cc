@@ -117,13 +117,6 @@ Status choose_replica(Request& request) {
   return request.ok();
 }
 
-Status acl(Request& request) {
-  if (request.left() != 1 || !request.option("whoami"))
-    return refuse("ERR only ACL WHOAMI is supported; users and permissions are the cluster's: see `asterism user`");
-  request.reply.bulk(request.client.user_name());
-  return {};
-}
-
 }  // namespace
 
 constexpr LocalCommand table[] = {
@@ -137,7 +130,6 @@ constexpr LocalCommand table[] = {
     {{"select", 2}, at_once<without_keys>},
     {{"readonly", 1}, at_once<choose_replica<true>>},
     {{"readwrite", 1}, at_once<choose_replica<false>>},
-    {{"acl", -2}, at_once<acl>},
 };
 
 }  // namespace asterism::keys::local::connection

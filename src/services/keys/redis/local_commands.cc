@@ -7,9 +7,9 @@ namespace asterism::keys::local {
 const std::map<std::string_view, const LocalCommand*>& all() {
   static const auto by_name = [] {
     std::map<std::string_view, const LocalCommand*> commands;
-    for (const LocalCommands part : {activity_commands(), client_commands(), cluster_commands(), config_commands(),
-                                     connection_commands(), info_commands(), sentinel_commands(), server_commands(),
-                                     subscriber_commands(), sync_commands(), transaction_commands()})
+    for (const LocalCommands part : {acl_commands(), activity_commands(), client_commands(), cluster_commands(),
+                                     config_commands(), connection_commands(), info_commands(), sentinel_commands(),
+                                     server_commands(), subscriber_commands(), sync_commands(), transaction_commands()})
       for (const LocalCommand& each : part) commands[each.command.name] = &each;
     return commands;
   }();

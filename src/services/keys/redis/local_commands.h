@@ -42,6 +42,7 @@ Task<Status> at_once(Request& request) {
 using LocalCommands = std::span<const LocalCommand>;
 
 // One for each file *_commands.cc.
+LocalCommands acl_commands();
 LocalCommands activity_commands();
 LocalCommands client_commands();
 LocalCommands cluster_commands();

@@ -1,6 +1,7 @@
 #include "services/keys/redis/server.h"
 
 #include "front/access/resource_pattern.h"
+#include "services/keys/commands/grants.h"
 #include "services/keys/commands/table.h"
 #include "services/keys/defects.h"
 #include "services/keys/resp/request.h"
@@ -31,7 +32,7 @@ Calls Server::begin_calls(const std::optional<Principal>& user) const {
     return paths;
   }();
   const auto denied = [&](Permission permission) {
-    const bool has_all = user->may(permission, database_resources);
+    const bool has_all = user->may(permission, database_resources) || user->may(permission, key_resources);
     uint32_t bits = 0;
     for (uint32_t number = has_all ? channels_database : 0; number < resources.size(); ++number)
       bits |= static_cast<uint32_t>(!user->may(permission, resources[number])) << number;
@@ -39,7 +40,25 @@ Calls Server::begin_calls(const std::optional<Principal>& user) const {
   };
   calls.unreadable = denied(Permission::read);
   calls.unwritable = denied(Permission::write);
+  if ((calls.unreadable | calls.unwritable) != 0 && user->rights().login) calls.grants = name_grants(*user);
   return calls;
+}
+
+const Bytes& Server::name_grants(const Principal& user) const {
+  if (std::exchange(name_grants_version_, context.access.version()) != context.access.version()) name_grants_.clear();
+  const auto [known, is_new] = name_grants_.try_emplace(user.role());
+  if (!is_new) return known->second;
+  for (const auto& [path, permissions] : Grants(user.rights().grants.begin(), user.rights().grants.end())) {
+    const ResourcePattern pattern = ResourcePattern::from_path(path);
+    const NameGrant grant{.is_channel = pattern.kind == channel_resources,
+                          .is_prefix = pattern.match == ResourcePattern::Match::prefix,
+                          .reads = permissions.has(Permission::read),
+                          .writes = permissions.has(Permission::write),
+                          .name = pattern.name};
+    const bool is_of_names = pattern.match != ResourcePattern::Match::all && (grant.reads || grant.writes);
+    if (is_of_names && (grant.is_channel || pattern.kind == key_resources)) grant.append_to(known->second);
+  }
+  return known->second;
 }
 
 Task<Result<OutcomePtr>> Server::run(uint32_t group, const Calls& calls, bool writes) {

@@ -16,8 +16,9 @@ namespace asterism::keys {
 
 class Client;
 
-/// Permissions are granted on a database by its number, and on all channels together.
-inline constexpr std::string_view database_resources = "databases", channel_resources = "channels";
+/// Permissions are granted on a database by its number, and on keys and channels by their names.
+inline constexpr std::string_view database_resources = "databases", key_resources = "keys",
+                                  channel_resources = "channels";
 inline constexpr const char *standalone_port = "redis", *cluster_port = "redis_cluster",
                             *sentinel_port = "redis_sentinel";
 
@@ -73,6 +74,13 @@ struct Server {
   std::map<std::string, std::string, std::less<>> settings;
   const Instant started_at = context.executor.now();
   uint64_t accepted = 0, commands = 0, error_replies = 0, blocked = 0;
+
+ private:
+  const Bytes& name_grants(const Principal& user) const;
+
+  /// By role, as of this AccessState::version().
+  mutable std::map<std::string, Bytes> name_grants_;
+  mutable uint64_t name_grants_version_ = 0;
 };
 
 }  // namespace asterism::keys

@@ -1,5 +1,6 @@
 // SUBSCRIBE, UNSUBSCRIBE and their forms for patterns and sharded channels; PUBSUB of one node.
 #include "engine/base/ascii.h"
+#include "front/access/resource_pattern.h"
 #include "services/keys/redis/local_commands.h"
 #include "services/keys/resp/glob.h"
 
@@ -24,9 +25,18 @@ Status check_readable(const Client& client) {
   return refuse("NOPERM this user has no permissions to read channels");
 }
 
+/// A pattern needs a grant on a prefix of its letters before the first wildcard.
+bool may_subscribe(const Client& client, ChannelKind kind, BytesView name) {
+  const size_t wildcard = kind == ChannelKind::pattern ? name.find_first_of("*?[\\") : BytesView::npos;
+  if (!client.user || wildcard == BytesView::npos) return client.may_read_channel(name);
+  const ResourcePattern covered{.kind = std::string(channel_resources),
+                                .match = wildcard == 0 ? ResourcePattern::Match::all : ResourcePattern::Match::prefix,
+                                .name = std::string(name.substr(0, wildcard))};
+  return client.user->may(Permission::read, covered.path());
+}
+
 Task<Status> subscribe(Request& request, ChannelKind kind) {
   Client& client = request.client;
-  if (!client.is_sentinel) CO_TRY_STATUS(check_readable(client));
   const Arguments given = request.rest();
   const size_t name_bytes_max = kind == ChannelKind::pattern ? pattern_bytes_max : key_bytes_max;
   size_t bytes = client.subscription_bytes;
@@ -34,6 +44,8 @@ Task<Status> subscribe(Request& request, ChannelKind kind) {
     bytes += name.size() + name_overhead_bytes;
     if (name.size() > name_bytes_max)
       co_return refuse("ERR a name for '{}' has at most {} bytes", folded(request.arguments[0]), name_bytes_max);
+    if (!client.is_sentinel && !may_subscribe(client, kind, name))
+      co_return refuse("NOPERM this user has no permissions to read channels, or one of these");
     if (bytes > Client::names_bytes_max)
       co_return refuse("ERR the subscriptions of a client have at most {} bytes", Client::names_bytes_max);
   }

@@ -1,5 +1,6 @@
 // MULTI, EXEC and WATCH. Client::enqueue() takes the commands between them.
 #include "engine/runtime/slices.h"
+#include "services/keys/commands/grants.h"
 #include "services/keys/commands/table.h"
 #include "services/keys/defects.h"
 #include "services/keys/redis/local_commands.h"
@@ -7,6 +8,8 @@
 namespace asterism::keys::local::transactions {
 
 namespace {
+
+constexpr size_t watched_overhead_bytes = 64;
 
 Status multi(Request& request) {
   if (request.client.transaction) return refuse("ERR MULTI calls can not be nested");
@@ -41,7 +44,8 @@ Task<Status> watch(Request& request) {
   }
   CO_TRY(const uint32_t group, co_await group_of(client, slot));
   Calls calls = client.begin_calls();
-  if ((calls.unreadable >> client.database & 1) != 0)
+  const auto is_granted = [&](BytesView name) { return grants_key(calls.grants, name, false); };
+  if ((calls.unreadable >> client.database & 1) != 0 && !std::ranges::all_of(names, is_granted))
     co_return refuse("NOPERM this user has no permissions to read database {}", client.database);
   size_t bytes = client.watched_bytes;
   for (const BytesView name : names) {
@@ -89,17 +93,15 @@ Task<Status> exec(Request& request) {
   CO_TRY(const uint32_t group, co_await group_of(client, slot));
   calls.is_transaction = true;
   size_t bytes = 0;
-  Slicer slicer;
   for (Bytes& each : transaction.requests) {
     each = co_await run_locally(client, std::move(each));
     calls.requests.push_back(each);
     bytes += each.size();
-    if (bytes > large_bytes_max)
-      co_return refuse("ERR the replies of a transaction have at most {} bytes", large_bytes_max);
-    co_await slicer.after_item();
+    if (bytes > request_bytes_max)
+      co_return refuse("ERR the replies of a transaction have at most {} bytes", reply_bytes_max);
   }
   CO_TRY(const OutcomePtr outcome, co_await client.run(group, calls, transaction.writes));
-  request.reply.buffer() = std::move(outcome->replies);
+  request.reply.buffer() += outcome->replies;
   co_return Status();
 }
 

@@ -105,7 +105,7 @@ ServiceDescriptor describe_keys() {
                 {.name = sentinel_port, .standard = 26379, .clients = "clients of Redis Sentinel", .is_added = true},
                 zookeeper::client_port},
       .settings = {&staleness_max_setting, &sentinel_names_setting},
-      .resources = {database_resources, channel_resources, zookeeper::znode_resources},
+      .resources = {database_resources, key_resources, channel_resources, zookeeper::znode_resources},
       .things = "keys",
       .data_folder = "keys",
       .memory_share = 4,
