@@ -207,7 +207,7 @@ Status set_replies(Request& request) {
   if (!is_on && !request.option("off")) return syntax_error();
   client.is_muted = !is_on;
   client.skipped_replies = 0;
-  return request.ok();
+  return is_on ? request.ok() : Status();
 }
 
 /// The subcommands that concern the asking connection alone.

@@ -160,6 +160,15 @@ TEST(RedisTransaction, AWatchOutlivesThePrimary) {
   EXPECT_EQ(undisturbed.pipeline({"multi", "incr b", "exec"}), "OK, QUEUED, [2]");
 }
 
+TEST(RedisLink, RepliesEndWhereATransactionTurnsThemOff) {
+  Nodes nodes;
+  TestClient& client = nodes.open(0);
+  ASSERT_EQ(client.pipeline({"multi", "incr a", "client reply off"}), "OK, QUEUED, QUEUED");
+  client.send({"exec", "incr a", "client reply on"});
+  EXPECT_EQ(client.next(), "[1 OK]");
+  EXPECT_EQ(client("get a"), "2");
+}
+
 TEST(RedisLink, ARequestOverTheLimitIsRejectedBeforeItsBytesCome) {
   Nodes nodes;
   TestClient& client = nodes.open(0);

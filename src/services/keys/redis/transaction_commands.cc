@@ -9,8 +9,6 @@ namespace asterism::keys::local::transactions {
 
 namespace {
 
-constexpr size_t watched_overhead_bytes = 64;
-
 Status multi(Request& request) {
   if (request.client.transaction) return refuse("ERR MULTI calls can not be nested");
   request.client.transaction = Client::Transaction();
@@ -92,16 +90,23 @@ Task<Status> exec(Request& request) {
   if (transaction.has_error) co_return refuse("EXECABORT Transaction discarded because of previous errors.");
   CO_TRY(const uint32_t group, co_await group_of(client, slot));
   calls.is_transaction = true;
+  const bool was_muted = client.is_muted;
   size_t bytes = 0;
+  Slicer slicer;
   for (Bytes& each : transaction.requests) {
     each = co_await run_locally(client, std::move(each));
     calls.requests.push_back(each);
     bytes += each.size();
-    if (bytes > request_bytes_max)
-      co_return refuse("ERR the replies of a transaction have at most {} bytes", reply_bytes_max);
+    if (bytes > large_bytes_max)
+      co_return refuse("ERR the replies of a transaction have at most {} bytes", large_bytes_max);
+    co_await slicer.after_item();
   }
   CO_TRY(const OutcomePtr outcome, co_await client.run(group, calls, transaction.writes));
-  request.reply.buffer() += outcome->replies;
+  // Redisson ends a transaction with CLIENT REPLY OFF, and waits for the replies before that.
+  if (client.is_muted && !was_muted)
+    client.link.add(std::move(outcome->replies));
+  else
+    request.reply.buffer() = std::move(outcome->replies);
   co_return Status();
 }
 
