@@ -39,7 +39,8 @@ class Report {
     const std::vector<uint32_t> own = client_.is_cluster ? own_slot_groups(server_) : std::vector{standalone_group};
     for (const uint32_t group : own) {
       Result<KeyGroups::Statistics> statistics = co_await server_.groups.statistics(group);
-      if (!statistics) co_return groups_.clear();
+      lacks_groups_ = !statistics;
+      if (lacks_groups_) co_return groups_.clear();
       groups_.push_back(std::move(*statistics));
     }
   }
@@ -80,6 +81,8 @@ class Report {
 
   /// Dashboards read the size of the data from `used_memory`. Here the data is on disk.
   std::string memory_lines() const {
+    // Without an answer of the groups, no figure is better than a wrong one.
+    if (lacks_groups_) return "";
     const uint64_t bytes_max = sum_of([](const auto& each) { return each.head.settings.bytes_max; });
     const uint64_t bytes =
         bytes_max != 0 ? sum_of(&KeyGroups::Statistics::used_bytes) : server_.context.member.state().map().file_bytes();
@@ -142,7 +145,7 @@ class Report {
   Client& client_;
   Server& server_;
   Counters counters_;
-  bool has_asked_groups_ = false;
+  bool has_asked_groups_ = false, lacks_groups_ = false;
   std::vector<KeyGroups::Statistics> groups_;
 };
 
