@@ -31,7 +31,7 @@ void Tracking::note_reads(Client& client, const Calls& calls) {
   using enum TrackingOptions::Reads;
   const TrackingOptions::Reads reads = client.tracking->reads;
   const bool has_opted = std::exchange(client.tracking->has_opted, false);
-  clients_.at(client.id).held.emplace();
+  if (auto& held = clients_.at(client.id).held; !held) held.emplace();
   if (reads == broadcast || (reads == opt_in && !has_opted)) return;
   const size_t left_out = reads != opt_out || !has_opted ? 0 : calls.is_transaction ? calls.requests.size() : 1;
   std::vector<BytesView> arguments;
