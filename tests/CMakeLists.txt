@@ -402,8 +402,11 @@ set_tests_properties(extra.kubo extra.gateway_conformance PROPERTIES TIMEOUT 900
 add_test(NAME extra.mappers CONFIGURATIONS extra
          COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider tests/extra/test_mappers.py
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+add_test(NAME extra.caches CONFIGURATIONS extra
+         COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider tests/extra/test_caches.py
+         WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 set_tests_properties(extra.gocql extra.python_driver extra.librdkafka extra.pika extra.localstack extra.jms
-                     extra.redis extra.kazoo extra.curator
+                     extra.redis extra.kazoo extra.curator extra.caches
                      extra.mappers PROPERTIES TIMEOUT 3600 LABELS extra RESOURCE_LOCK cluster SKIP_RETURN_CODE 77
                      ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism;ASTERISM_BUILD=${CMAKE_BINARY_DIR}")
 add_test(NAME extra.newcomer CONFIGURATIONS extra

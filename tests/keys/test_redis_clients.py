@@ -38,6 +38,18 @@ def test_bullmq_on_both_ports_with_ioredis_and_node_redis(cluster):
     cluster.start(victim)
 
 
+def test_ioredis_follows_sentinel(cluster):
+    install(CLIENTS, FOLDER)
+    victim = primary(cluster)
+    sentinels = [f"{node['address']}:{node['redis_sentinel']}" for node in cluster.nodes]
+    with running("timeout", "90", "node", "sentinel.mjs", *sentinels, cwd=FOLDER, stdout=subprocess.PIPE) as program:
+        assert program.stdout.readline() == "working\n"
+        cluster.kill(victim)
+        program.stdin.write("the primary is dead\n")
+        assert program.stdout.read() == "done\n"
+    cluster.start(victim)
+
+
 def test_rq(cluster):
     victim = primary(cluster)
     queue = rq.Queue(connection=connect(cluster, (victim + 1) % 3))
