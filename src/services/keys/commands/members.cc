@@ -83,7 +83,7 @@ Result<ScanOptions> ScanOptions::take(Call& call) {
 
 Status count_members(Call& call, Type type) {
   TRY(const Key key, call.key(type));
-  return call.answer_count(member_count(key));
+  return call.answer_count(member_count(key) - key.expired_fields);
 }
 
 Status scan_members(Call& call, Type type, WriteValue write_value) {
@@ -105,6 +105,8 @@ Status scan_members(Call& call, Type type, WriteValue write_value) {
     order_integers(items);
   std::vector<const Tree::Item*> chosen;
   for (const Tree::Item& item : items) {
+    TRY(const uint64_t expiry_ms, key.expired_fields > 0 ? key.expiry_of(item.key) : 0);
+    if (key.hides(expiry_ms)) continue;
     TRY(const bool fits, options.pattern ? call.matches(*options.pattern, member_in(item.key)) : true);
     if (fits) chosen.push_back(&item);
   }
@@ -128,6 +130,7 @@ Status random_members(Call& call, Type type, std::string_view with_values, Write
   TRY_STATUS(call.end());
   if (count < -INT64_MAX / (has_values ? 2 : 1)) return refuse("ERR value is out of range");
   TRY(Key key, call.open(name, type));
+  TRY_STATUS(call.keys.remove_expired_fields(key));
   const uint64_t size = member_count(key);
   const auto write = [&](uint64_t rank) -> Status {
     TRY(const Tree::Item item, key.members.at(rank));

@@ -12,8 +12,10 @@ inline constexpr size_t ordered_integers_max = 512;
 /// The member's key in the tree: the byte m, four bytes of its hash, and the member.
 Bytes member_key(BytesView member);
 inline BytesView member_in(BytesView key) { return key.substr(1 + sizeof(uint32_t)); }
-/// Their keys come first in the tree. A sorted set has a second entry for each.
-inline uint64_t member_count(const Key& key) { return key.members.size() / (key.type == Type::zset ? 2 : 1); }
+/// Their keys come first in the tree. A sorted set has a second entry for each. It includes Key::expired_fields.
+inline uint64_t member_count(const Key& key) {
+  return key.type == Type::zset ? key.members.size() / 2 : key.members.size() - 2 * key.expiring_fields;
+}
 
 /// Writes what belongs to a member, from its value in the tree.
 using WriteValue = void (*)(resp::Reply& reply, BytesView stored);

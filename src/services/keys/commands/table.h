@@ -15,6 +15,7 @@ Commands dump_commands();
 Commands function_commands();
 Commands geo_commands();
 Commands hash_commands();
+Commands hash_expiry_commands();
 Commands hyperloglog_commands();
 Commands key_commands();
 Commands lcs_commands();

@@ -23,6 +23,9 @@ inline constexpr uint8_t slot_info = 244, function = 245, module_data = 247, idl
 inline constexpr uint8_t auxiliary = 250, sizes = 251, expiry_ms = 252, expiry_s = 253, select = 254, end = 255;
 }  // namespace record
 
+/// The latest expiry that Redis takes for a field of a hash.
+inline constexpr int64_t field_expiry_ms_max = (int64_t{1} << 46) - 1;
+
 /// A listpack repeats the size of an element behind it, in this many bytes.
 inline size_t listpack_trailer_bytes(size_t size) {
   if (size <= 127) return 1;

@@ -24,7 +24,7 @@ struct Head {
 
   /// Rises with every change. It gives versions to keys, and numbers to trees and spaces.
   uint64_t version = 0;
-  /// No key expires before this millisecond. 0: none expires.
+  /// No key or field expires before this millisecond. 0: none expires.
   uint64_t first_expiry_ms = 0;
   /// The numbers of layout::garbage() that exist lie in [garbage_first, garbage_end).
   uint64_t garbage_first = 0, garbage_end = 0;

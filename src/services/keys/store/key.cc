@@ -2,6 +2,7 @@
 
 #include "services/keys/resp/large_bytes.h"
 #include "services/keys/store/keyspace.h"
+#include "services/keys/store/layout.h"
 
 namespace asterism::keys {
 
@@ -12,6 +13,14 @@ Bytes chunk_key(uint64_t chunk) {
   ByteWriter(key).u32_be(static_cast<uint32_t>(chunk));
   return key;
 }
+
+/// Set in the first byte of a record.
+constexpr uint8_t has_expiring_fields = 0x80;
+
+/// Has no value. These entries follow the fields, the earliest first.
+Bytes field_by_time(uint64_t expiry_ms, BytesView field) { return layout::of('t', {expiry_ms}, field); }
+/// Has the expiry as a varint. These entries come last.
+Bytes time_by_field(BytesView field) { return layout::of('x', {}, field); }
 
 }  // namespace
 
@@ -24,10 +33,22 @@ Key::Key(Keyspace& keyspace, uint32_t database, BytesView name)
     : members(keyspace.draft, keyspace.head.version), keyspace_(&keyspace), database_(database), name_(name) {}
 
 // A record is the type in one byte; version, expiry and count as varints; and the string or the root of the tree.
+// With has_expiring_fields, three more varints precede the count: first_field_ms, last_field_ms and expiring_fields.
+
+Key::Stored Key::Stored::read(ByteReader& in) {
+  const uint8_t first = in.u8();
+  Stored stored{
+      .type = static_cast<Type>(first & ~has_expiring_fields), .version = in.varint(), .expiry_ms = in.varint()};
+  if ((first & has_expiring_fields) == 0) return stored;
+  stored.first_field_ms = in.varint();
+  stored.last_field_ms = in.varint();
+  return stored;
+}
 
 Status Key::load(BytesView record) {
   ByteReader in(record);
-  stored_ = {.type = static_cast<Type>(in.u8()), .version = in.varint(), .expiry_ms = in.varint()};
+  stored_ = Stored::read(in);
+  if (stored_.first_field_ms != 0) expiring_fields = in.varint();
   count = in.varint();
   if (in.failed() || stored_.type > Type::stream) return fail(ErrorCode::corrupt, "the record of a key is malformed");
   type = stored_.type;
@@ -41,8 +62,12 @@ Result<Bytes> Key::encode() {
   Bytes record;
   record.reserve(text_.size() + 32);
   ByteWriter out(record);
-  out.u8(static_cast<uint8_t>(type));
-  for (const uint64_t number : {stored_.version, expiry_ms, count}) out.varint(number);
+  out.u8(static_cast<uint8_t>(type) | (expiring_fields > 0 ? has_expiring_fields : 0));
+  out.varint(stored_.version);
+  out.varint(expiry_ms);
+  if (expiring_fields > 0)
+    for (const uint64_t number : {stored_.first_field_ms, stored_.last_field_ms, expiring_fields}) out.varint(number);
+  out.varint(count);
   if (type != Type::string || is_chunked())
     TRY_STATUS(members.save(record));
   else
@@ -54,7 +79,7 @@ Status Key::reset(Type new_type) {
   TRY_STATUS(keyspace_->drop_pages(members));
   members = Tree(keyspace_->draft, keyspace_->head.version);
   type = new_type;
-  expiry_ms = count = 0;
+  expiry_ms = count = expiring_fields = expired_fields = 0;
   text_.clear();
   return {};
 }
@@ -144,6 +169,57 @@ Status Key::assign(BytesView bytes) {
   TRY_STATUS(reset(Type::string));
   expiry_ms = kept_expiry_ms;
   return write(0, bytes);
+}
+
+Result<uint64_t> Key::expiry_of(BytesView field) {
+  if (expiring_fields == 0) return 0;
+  TRY(const std::optional<Bytes> time, members.get(time_by_field(field)));
+  return time ? ByteReader(*time).varint() : 0;
+}
+
+Status Key::change_expiry(BytesView field, uint64_t before_ms, uint64_t after_ms) {
+  if (before_ms == after_ms) return {};
+  if (before_ms != 0) {
+    --expiring_fields;
+    TRY_STATUS(members.remove(field_by_time(before_ms, field)));
+    TRY_STATUS(members.remove(time_by_field(field)));
+  }
+  if (after_ms == 0) return {};
+  ++expiring_fields;
+  Bytes time;
+  ByteWriter(time).varint(after_ms);
+  TRY_STATUS(members.put(field_by_time(after_ms, field), {}));
+  TRY_STATUS(members.put(time_by_field(field), time));
+  return {};
+}
+
+bool Key::hides(uint64_t field_expiry_ms) const { return keyspace_->has_passed(field_expiry_ms); }
+
+/// Some field must have an expiry.
+Status Key::find_field_expiries(Stored& stored) {
+  TRY(const Tree::Item first, members.at(field_count()));
+  stored.first_field_ms = layout::number_in(first.key, 0);
+  if (expiring_fields < field_count()) return {};
+  TRY(const Tree::Item last, members.at(field_count() + expiring_fields - 1));
+  stored.last_field_ms = layout::number_in(last.key, 0);
+  return {};
+}
+
+/// Stops when it has spent so much work, and leaves the number of the others in `expired_fields`.
+Status Key::remove_expired_fields(uint64_t work) {
+  const Budget& budget = keyspace_->draft.budget;
+  const uint64_t work_end = budget.work() + work;
+  TRY(const uint64_t first_living, members.rank_of(field_by_time(keyspace_->now_ms, {})));
+  expired_fields = first_living - field_count();
+  while (expired_fields > 0) {
+    TRY(const Tree::Item first, members.at(field_count()));
+    const BytesView field = layout::rest_in(first.key, 1);
+    TRY_STATUS(change_expiry(field, layout::number_in(first.key, 0), 0));
+    TRY_STATUS(members.remove(field));
+    --expired_fields;
+    if (budget.work() >= work_end) break;
+  }
+  return {};
 }
 
 }  // namespace asterism::keys

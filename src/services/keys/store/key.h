@@ -47,18 +47,38 @@ class Key {
   /// Makes it a string with this value, and keeps its expiry.
   Status assign(BytesView bytes);
 
+  // Of a hash. `field` is the field's key in the tree. A field that expires has two more entries, behind all fields.
+
+  /// As `expiry_ms`, and with the same 0.
+  Result<uint64_t> expiry_of(BytesView field);
+  /// `before_ms` is what expiry_of() says.
+  Status change_expiry(BytesView field, uint64_t before_ms, uint64_t after_ms);
+  /// Whether a field with this expiry is one of the `expired_fields`.
+  bool hides(uint64_t field_expiry_ms) const;
+  /// When it was opened or last saved. 0: no field expires.
+  uint64_t first_field_expiry_ms() const { return stored_.first_field_ms; }
+
   Type type = Type::none;
   /// It exists up to and including this millisecond since 1970. 0: for ever.
   uint64_t expiry_ms = 0;
   Tree members;
   /// The length of a string in chunks, or the number of fields that a hash has ever got.
   uint64_t count = 0;
+  /// The fields of a hash that have an expiry.
+  uint64_t expiring_fields = 0;
+  /// Those of them that had expired when it was opened, and were too many to be removed then. No reply may show them.
+  uint64_t expired_fields = 0;
 
  private:
   friend class Keyspace;
   struct Stored {
     Type type = Type::none;
     uint64_t version = 0, expiry_ms = 0;
+    /// The earliest expiry of a field, and the latest if all fields have one. 0: none.
+    uint64_t first_field_ms = 0, last_field_ms = 0;
+
+    /// Takes the beginning of a record.
+    static Stored read(ByteReader& in);
   };
 
   Key(Keyspace& keyspace, uint32_t database, BytesView name);
@@ -67,6 +87,9 @@ class Key {
   Status take_value(Key& source);
   bool is_chunked() const { return type == Type::string && count > 0; }
   Status write_chunks(uint64_t offset, BytesView bytes);
+  uint64_t field_count() const { return members.size() - 2 * expiring_fields; }
+  Status find_field_expiries(Stored& stored);
+  Status remove_expired_fields(uint64_t work);
 
   Keyspace* keyspace_;
   uint32_t database_;

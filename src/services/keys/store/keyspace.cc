@@ -16,6 +16,8 @@ constexpr size_t tidied_records_max = 1000, tidied_bytes_max = 8 << 20, counted_
 constexpr size_t swept_living_slack = 16;
 /// Expired keys are invisible at once. Their removal waits for others, so that they share an entry of the log.
 constexpr uint64_t expiry_delay_ms = 100;
+/// For removing the expired fields of a hash: when a command opens it, and in one tidy().
+constexpr uint64_t opened_fields_work = 1000, tidied_fields_work = work_max / 200;
 
 /// The first records of a range, as many as one tidy() takes.
 Result<std::vector<Tree::Item>> first_records(Draft& draft, BytesView from, BytesView to) {
@@ -75,6 +77,11 @@ Result<Key> Keyspace::open(uint32_t database, BytesView name) {
     TRY_STATUS(remove_as_expired(key));
     return key;
   }
+  if (has_passed(key.stored_.first_field_ms)) [[unlikely]] {
+    if (has_passed(key.stored_.last_field_ms)) TRY_STATUS(key.reset(Type::hash));
+    TRY_STATUS(remove_expired_fields(key, opened_fields_work));
+    if (!key.exists()) return key;
+  }
   counts.misses -= is_counted;
   counts.hits += is_counted;
   if (uses != nullptr) note_use(key);
@@ -96,6 +103,21 @@ Status Keyspace::remove_for(Key& key, KeyChange::Event reason) {
   TRY_STATUS(key.remove());
   if (changes.size() > before) changes.back().events.push_back(reason);
   return {};
+}
+
+Status Keyspace::save_for(Key& key, const std::vector<KeyChange::Event>& events) {
+  const size_t before = changes.size();
+  TRY_STATUS(key.save());
+  if (changes.size() == before) return {};
+  changes.back().events = events;
+  if (!key.exists()) changes.back().events.push_back({'g', "del"});
+  return {};
+}
+
+Status Keyspace::remove_expired_fields(Key& hash, uint64_t work) {
+  if (!has_passed(hash.stored_.first_field_ms)) return {};
+  TRY_STATUS(hash.remove_expired_fields(work));
+  return save_for(hash, {{'h', "hexpired"}});
 }
 
 Status Keyspace::note_change(const Key& key) {
@@ -128,6 +150,15 @@ Status Keyspace::index_expiry(const Key& key, uint64_t expiry_ms) {
   return draft.put(layout::expiry(expiry_ms, stored.space, key.name_), Bytes());
 }
 
+Status Keyspace::index_field_expiry(const Key& key, uint64_t expiry_ms) {
+  const uint64_t space = head.databases[key.database_].space;
+  if (key.stored_.first_field_ms != 0)
+    TRY_STATUS(draft.put(layout::field_expiry(key.stored_.first_field_ms, space, key.name_), std::nullopt));
+  if (expiry_ms == 0) return {};
+  if (head.first_expiry_ms == 0 || expiry_ms < head.first_expiry_ms) head.first_expiry_ms = expiry_ms;
+  return draft.put(layout::field_expiry(expiry_ms, space, key.name_), Bytes());
+}
+
 /// Writes the key, or deletes it if its type is `none`.
 Status Keyspace::store(Key& key) {
   Head::Database& stored = head.databases[key.database_];
@@ -135,6 +166,9 @@ Status Keyspace::store(Key& key) {
   const uint64_t version = ++head.version;
   if (head.settings.notes_changes()) TRY_STATUS(note_change(key));
   if (key.expiry_ms != key.stored_.expiry_ms) TRY_STATUS(index_expiry(key, key.expiry_ms));
+  Key::Stored after{.type = key.type, .version = version, .expiry_ms = key.expiry_ms};
+  if (key.expiring_fields > 0) TRY_STATUS(key.find_field_expiries(after));
+  if (after.first_field_ms != key.stored_.first_field_ms) TRY_STATUS(index_field_expiry(key, after.first_field_ms));
 
   const bool gets_members = key.type != key.stored_.type && (key.type == Type::list || key.type == Type::zset);
   if (gets_members || key.type == Type::stream || key.stored_.type == Type::stream)
@@ -153,7 +187,7 @@ Status Keyspace::store(Key& key) {
     stored.created = version;
     if (uses != nullptr) note_use(key);
   }
-  key.stored_ = {.type = key.type, .version = version, .expiry_ms = key.expiry_ms};
+  key.stored_ = after;
   TRY(Bytes record, key.encode());
   return draft.put(layout::record(stored.space, key.name_), std::move(record));
 }
@@ -171,7 +205,7 @@ Status Keyspace::drop_pages(const Tree& tree) {
 
 Key::Stored Keyspace::stored_in(BytesView record) {
   ByteReader in(record);
-  return {.type = static_cast<Type>(in.u8()), .version = in.varint(), .expiry_ms = in.varint()};
+  return Key::Stored::read(in);
 }
 
 Status Keyspace::scan(uint32_t database, uint64_t order, const std::function<bool(const Listed&)>& visit) {
@@ -183,7 +217,7 @@ Status Keyspace::scan(uint32_t database, uint64_t order, const std::function<boo
     return visit({.name = layout::rest_in(key, 2),
                   .order = layout::number_in(key, 1),
                   .type = found.type,
-                  .has_expired = has_passed(found.expiry_ms),
+                  .has_expired = has_passed(found.expiry_ms) || has_passed(found.last_field_ms),
                   .version = found.version,
                   .expiry_ms = found.expiry_ms});
   });
@@ -284,7 +318,7 @@ Result<size_t> Keyspace::sweep_expired() {
   if (first.empty()) return 0;
   const uint64_t space = layout::number_in(first, 1);
   const auto owner = std::ranges::find(head.databases, space, &Head::Database::space);
-  // No database has the space after a flush.
+  // No database has the space after a flush, or that of a field's expiry.
   if (owner == head.databases.end()) return 0;
 
   std::vector<Tree::Item> expired;
@@ -312,6 +346,10 @@ Status Keyspace::remove_expired() {
   const Bytes from = layout::of(layout::expiry_kind, {head.first_expiry_ms});
   TRY(auto due, first_records(draft, from, layout::of(layout::expiry_kind, {now_ms})));
   for (Tree::Item& entry : due) {
+    if ((layout::number_in(entry.key, 1) & layout::space_of_fields) != 0) {
+      TRY_STATUS(tidy_fields(std::move(entry.key)));
+      continue;
+    }
     const auto owner = std::ranges::find(head.databases, layout::number_in(entry.key, 1), &Head::Database::space);
     // No database has the space after a flush.
     if (owner != head.databases.end())
@@ -323,6 +361,17 @@ Status Keyspace::remove_expired() {
     head.first_expiry_ms = layout::number_in(key, 0);
     return false;
   });
+}
+
+/// `due` is a layout::field_expiry(). Saving the hash moves it, and it stays if this tidy() has done enough.
+Status Keyspace::tidy_fields(Bytes due) {
+  if (draft.budget.work() > tidied_fields_work) return {};
+  const uint64_t space = layout::number_in(due, 1) & ~layout::space_of_fields;
+  const auto owner = std::ranges::find(head.databases, space, &Head::Database::space);
+  // No database has the space after a flush.
+  if (owner == head.databases.end()) return draft.put(std::move(due), std::nullopt);
+  TRY(Key hash, open(static_cast<uint32_t>(owner - head.databases.begin()), layout::rest_in(due, 2)));
+  return remove_expired_fields(hash, tidied_fields_work);
 }
 
 Status Keyspace::remove_garbage() {
@@ -343,9 +392,11 @@ Status Keyspace::remove_garbage() {
       if (record.key[0] != layout::records(0)[0]) continue;
       TRY(const Key key, load(0, {}, record.value));
       TRY_STATUS(drop_pages(key.members));
-      if (key.expiry_ms == 0) continue;
       const uint64_t space = layout::number_in(record.key, 0);
-      TRY_STATUS(draft.put(layout::expiry(key.expiry_ms, space, layout::rest_in(record.key, 2)), std::nullopt));
+      const BytesView name = layout::rest_in(record.key, 2);
+      if (key.expiry_ms != 0) TRY_STATUS(draft.put(layout::expiry(key.expiry_ms, space, name), std::nullopt));
+      if (key.expiring_fields > 0)
+        TRY_STATUS(draft.put(layout::field_expiry(key.stored_.first_field_ms, space, name), std::nullopt));
     }
     TRY_STATUS(draft.put(std::move(at), encode_range(records.back().key, in.rest())));
     removed += records.size();

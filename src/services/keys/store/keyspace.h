@@ -43,7 +43,8 @@ class Keyspace {
       : draft(map), head(stored_head), now_ms(time_ms), rights_(rights) {}
   Keyspace(const Keyspace&) = delete;
 
-  /// Removes the key first if it has expired. A key that does not exist has the type `none`.
+  /// Removes the key first if it has expired, or some of its expired fields. A key that does not exist has the type
+  /// `none`.
   Result<Key> open(uint32_t database, BytesView name);
   /// The same for one type, which a key that does not exist gets. Errors also: invalid_argument (WRONGTYPE).
   Result<Key> open(uint32_t database, BytesView name, Type type);
@@ -64,6 +65,10 @@ class Keyspace {
   Status scan_expiring(const std::function<bool(uint32_t database, BytesView name)>& visit);
   /// Removes a key for a reason that is no command.
   Status remove_for(Key& key, KeyChange::Event reason);
+  /// Saves a key, and names the events of that change. `del` follows them if the key is removed.
+  Status save_for(Key& key, const std::vector<KeyChange::Event>& events);
+  /// Removes and saves until Key::expired_fields is 0, or so much work is spent.
+  Status remove_expired_fields(Key& hash, uint64_t work = work_max);
   /// Both take constant time.
   Status flush(uint32_t database);
   Status swap(uint32_t first, uint32_t second);
@@ -78,8 +83,8 @@ class Keyspace {
 
   /// When tidy() has something to do. None: never.
   static std::optional<uint64_t> next_tidying_ms(const Head& head);
-  /// Removes some of the expired keys, and some of what deletions and flushes have left behind. `sweeps`: where most
-  /// keys have expired, it takes them in the order of their records, which reads the store far less.
+  /// Removes some expired keys and fields, and some of what deletions and flushes have left behind. `sweeps`: where
+  /// most keys have expired, it takes them in the order of their records, which reads the store far less.
   Status tidy(bool sweeps);
 
   Draft draft;
@@ -106,12 +111,14 @@ class Keyspace {
   Status remove_as_expired(Key& key);
   Status count_some_bytes();
   Status index_expiry(const Key& key, uint64_t expiry_ms);
+  Status index_field_expiry(const Key& key, uint64_t expiry_ms);
   Status drop_pages(const Tree& tree);
   Status add_garbage(BytesView prefix);
   Result<Key> load(uint32_t database, BytesView name, BytesView record);
   static Key::Stored stored_in(BytesView record);
   Result<size_t> sweep_expired();
   Status remove_expired();
+  Status tidy_fields(Bytes due);
   Status remove_garbage();
 
   Rights rights_;

@@ -49,6 +49,11 @@ inline constexpr char expiry_kind = 'x';
 inline Bytes expiry(uint64_t time_ms, uint64_t space, BytesView name) {
   return of(expiry_kind, {time_ms, space}, name);
 }
+/// Nothing: a field of the hash expires behind this millisecond, and none earlier. No database has such a space.
+inline constexpr uint64_t space_of_fields = uint64_t{1} << 63;
+inline Bytes field_expiry(uint64_t time_ms, uint64_t space, BytesView name) {
+  return expiry(time_ms, space | space_of_fields, name);
+}
 /// Records, pages and expiries lie between these, and count for maxmemory.
 inline constexpr BytesView counted_from = "k", counted_to = "y";
 /// The first key and the end of a range that is still to be deleted: pages, or records with their trees.
