@@ -34,10 +34,11 @@ def test_it_finds_keys_and_shows_each_type_in_pages(page, cluster):
     client.sadd("set", "ada")
     client.zadd("zset", {"tea": 1.5})
     client.hset("hash", "item", "torch")
+    client.json().set("json", "$", {"cups": [1, 2.5]})
     for i in range(1, 52):
         client.xadd("stream", {"n": i}, f"{i}-0")
     visit(page, cluster, "/#keys")
-    wait_until(lambda: len(listed(page)) == 6, 20, "the keys")
+    wait_until(lambda: len(listed(page)) == 7, 20, "the keys")
     assert page.texts("table.keys tr:first-child td")[:3] == ["<b>string</b>", "string", "60 min"]
 
     def shows(cells):
@@ -45,7 +46,7 @@ def test_it_finds_keys_and_shows_each_type_in_pages(page, cluster):
 
     for name, first, second in (("<b>string</b>", ["0", "<i>tea</i>\\xff\\x1b é"], None), ("list", ["0", "0"], ["50", "50"]),
                                 ("set", ["ada"], None), ("zset", ["tea", "1.5"], None), ("hash", ["item", "torch"], None),
-                                ("stream", ["1-0", "n: 1"], ["51-0", "n: 51"])):
+                                ("json", ["0", '{"cups":[1,2.5]}'], None), ("stream", ["1-0", "n: 1"], ["51-0", "n: 51"])):
         page.press(f"Show {name}")
         shows(first)
         if second:

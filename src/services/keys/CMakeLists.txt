@@ -11,6 +11,7 @@ add_custom_command(
 
 find_library(LZF_LIBRARY lzf REQUIRED)
 asterism_folder(keys DEPENDS command LIBRARIES OpenSSL::Crypto protobuf::libprotobuf-lite ${lua51_archive} ${LZF_LIBRARY}
+                APART json commands/json_key commands/json_reads commands/json_writes
                 COLD cli service simulation redis/routes zookeeper/routes zookeeper/words
                      redis/acl_commands redis/activity_commands redis/all_nodes
                      redis/large_calls redis/client_commands redis/config_commands

@@ -1,4 +1,5 @@
 // The commands for whole databases, and those that need no key but may run in a transaction or a script.
+#include "engine/base/ascii.h"
 #include "services/keys/commands/members.h"
 #include "services/keys/commands/table.h"
 #include "services/keys/store/layout.h"
@@ -44,7 +45,7 @@ Result<uint64_t> write_keys(Call& call, const ScanOptions& options) {
       return false;
     }
     last_order = key.order;
-    if (key.has_expired || (options.type && !is_word(*options.type, name_of(key.type)))) return true;
+    if (key.has_expired || (options.type && !is_word(*options.type, folded(name_of(key.type))))) return true;
     if (options.pattern) fits = call.matches(*options.pattern, key.name);
     if (fits.value_or(false)) {
       call.reply.bulk(key.name);

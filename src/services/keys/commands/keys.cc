@@ -140,7 +140,7 @@ Status object(Call& call) {
   if (!counts && (call.left() != 2 || !call.option("encoding"))) return unknown_subcommand(call.arguments);
   TRY(const Key key, call.open(call.next()));
   if (counts && key.exists()) return call.answer(1);
-  constexpr BytesView encodings[] = {"", "raw", "quicklist", "hashtable", "skiplist", "hashtable", "stream"};
+  constexpr BytesView encodings[] = {"", "raw", "quicklist", "hashtable", "skiplist", "hashtable", "stream", "raw"};
   return call.answer_bulk(key.exists() ? std::optional(encodings[static_cast<size_t>(key.type)]) : std::nullopt);
 }
 
@@ -151,7 +151,7 @@ Status memory(Call& call) {
   if (call.option("samples")) TRY_STATUS(call.count());
   TRY_STATUS(call.end());
   if (!key.exists()) return call.answer_bulk(std::nullopt);
-  if (key.type == Type::string) return call.answer_count(key.name().size() + key.length());
+  if (key.has_text()) return call.answer_count(key.name().size() + key.length());
   const uint64_t size = key.members.size(), samples = std::min<uint64_t>(size, 16);
   uint64_t sampled_bytes = 0;
   for (uint64_t i = 0; i < samples; ++i) {

@@ -50,12 +50,12 @@ const std::vector<const Command*>& all_commands() {
   static const std::vector<const Command*> all = [] {
     std::vector<const Command*> commands;
     for (const Commands part :
-         {bit_commands(),        channel_commands(),      database_commands(),    dump_commands(),
-          function_commands(),   geo_commands(),          hash_commands(),        hyperloglog_commands(),
-          key_commands(),        lcs_commands(),          list_commands(),        script_commands(),
-          set_commands(),        sort_commands(),         sorted_set_commands(),  sorted_set_range_commands(),
-          stream_commands(),     stream_group_commands(), stream_info_commands(), string_commands(),
-          hash_expiry_commands()})
+         {bit_commands(),         channel_commands(),      database_commands(),    dump_commands(),
+          function_commands(),    geo_commands(),          hash_commands(),        hyperloglog_commands(),
+          key_commands(),         lcs_commands(),          list_commands(),        script_commands(),
+          set_commands(),         sort_commands(),         sorted_set_commands(),  sorted_set_range_commands(),
+          stream_commands(),      stream_group_commands(), stream_info_commands(), string_commands(),
+          hash_expiry_commands(), json_read_commands(),    json_write_commands()})
       for (const Command& command : part) commands.push_back(&command);
     return commands;
   }();

@@ -17,6 +17,8 @@ Commands geo_commands();
 Commands hash_commands();
 Commands hash_expiry_commands();
 Commands hyperloglog_commands();
+Commands json_read_commands();
+Commands json_write_commands();
 Commands key_commands();
 Commands lcs_commands();
 Commands list_commands();

@@ -13,6 +13,7 @@ interface Page {
 interface Kind {
   columns: string[];
   sizeCommand: string;
+  countsBytes?: boolean;
   /** The first page's cursor is "0". */
   command(key: Word, cursor: string): Word[];
   page(reply: any, cursor: string, size: number): Page;
@@ -38,7 +39,7 @@ function nextPosition(cursor: string, count: number, size: number): string | und
 
 export const kinds: Record<string, Kind> = {
   string: {
-    columns: ["from byte", "value"], sizeCommand: "STRLEN",
+    columns: ["from byte", "value"], sizeCommand: "STRLEN", countsBytes: true,
     command: (key, cursor) => ["GETRANGE", key, ...range(cursor, stringBytesShown)],
     page: (piece: Word, cursor, size) =>
       ({cells: [[cursor, textOf(piece)]], next: nextPosition(cursor, stringBytesShown, size)}),
@@ -74,6 +75,15 @@ export const kinds: Record<string, Kind> = {
         [id, pairs(fields).map((pair) => pair.join(": ")).join("\n")]),
       next: entries[membersShown]?.[0]}),
   },
+  "ReJSON-RL": {
+    columns: ["from character", "document"], sizeCommand: "JSON.DEBUG MEMORY", countsBytes: true,
+    command: (key) => ["JSON.GET", key],
+    page: (document: Word | null, cursor) => {
+      const text = textOf(document ?? "");
+      return {cells: [[cursor, text.slice(Number(cursor), Number(cursor) + stringBytesShown)]],
+              next: nextPosition(cursor, stringBytesShown, text.length)};
+    },
+  },
 };
 
 export class ValueView {
@@ -90,7 +100,7 @@ export class ValueView {
   /** `cursors` are those of the pages up to the one that is shown. */
   async show(space: Space, key: Word, type: string, cursors: string[] = ["0"]): Promise<void> {
     const kind = kinds[type], cursor = cursors[cursors.length - 1], turn = ++this.turn;
-    const replies = await runCommands(space, [kind.sizeCommand, key], kind.command(key, cursor))
+    const replies = await runCommands(space, [...kind.sizeCommand.split(" "), key], kind.command(key, cursor))
       .catch((error: Error) => this.complain(error.message));
     if (!replies || turn !== this.turn) return;
     const [size, reply] = replies;
@@ -103,7 +113,7 @@ export class ValueView {
       h("p", {class: "create"}, button("Previous", cursors.length > 1 ? cursors.slice(0, -1) : undefined),
         button("Next", next === undefined ? undefined : [...cursors, next]),
         h("span", {class: "hint"},
-          `${type} of ${type === "string" ? bytes(size) : size.toLocaleString("en")}, page ${cursors.length}`)),
+          `${type} of ${kind.countsBytes ? bytes(size) : size.toLocaleString("en")}, page ${cursors.length}`)),
       table("value stacked", kind.columns, body));
     rows(body, cells.map((row, i) => ({name: String(i), row})), "Nothing is here.", ({row}) => row);
     this.element.hidden = false;

@@ -25,7 +25,7 @@ Bytes time_by_field(BytesView field) { return layout::of('x', {}, field); }
 }  // namespace
 
 BytesView name_of(Type type) {
-  constexpr BytesView names[] = {"none", "string", "list", "set", "zset", "hash", "stream"};
+  constexpr BytesView names[] = {"none", "string", "list", "set", "zset", "hash", "stream", "ReJSON-RL"};
   return names[static_cast<size_t>(type)];
 }
 
@@ -50,10 +50,10 @@ Status Key::load(BytesView record) {
   stored_ = Stored::read(in);
   if (stored_.first_field_ms != 0) expiring_fields = in.varint();
   count = in.varint();
-  if (in.failed() || stored_.type > Type::stream) return fail(ErrorCode::corrupt, "the record of a key is malformed");
+  if (in.failed() || stored_.type > Type::json) return fail(ErrorCode::corrupt, "the record of a key is malformed");
   type = stored_.type;
   expiry_ms = stored_.expiry_ms;
-  if (type != Type::string || is_chunked()) return members.load(in.rest());
+  if (!has_text() || is_chunked()) return members.load(in.rest());
   text_ = in.rest();
   return {};
 }
@@ -68,7 +68,7 @@ Result<Bytes> Key::encode() {
   if (expiring_fields > 0)
     for (const uint64_t number : {stored_.first_field_ms, stored_.last_field_ms, expiring_fields}) out.varint(number);
   out.varint(count);
-  if (type != Type::string || is_chunked())
+  if (!has_text() || is_chunked())
     TRY_STATUS(members.save(record));
   else
     out.raw(text_);
@@ -105,7 +105,7 @@ Status Key::copy_from(Key& source) {
 }
 
 Status Key::save() {
-  const bool is_empty = type != Type::string && members.size() == 0;
+  const bool is_empty = !has_text() && members.size() == 0;
   if (is_empty || keyspace_->has_passed(expiry_ms)) return remove();
   return keyspace_->store(*this);
 }
@@ -164,9 +164,9 @@ Status Key::write(uint64_t offset, BytesView bytes) {
   return write_chunks(offset, bytes);
 }
 
-Status Key::assign(BytesView bytes) {
+Status Key::assign(BytesView bytes, Type text_type) {
   const uint64_t kept_expiry_ms = expiry_ms;
-  TRY_STATUS(reset(Type::string));
+  TRY_STATUS(reset(text_type));
   expiry_ms = kept_expiry_ms;
   return write(0, bytes);
 }

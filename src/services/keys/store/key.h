@@ -8,7 +8,7 @@ namespace asterism::keys {
 class Keyspace;
 
 /// The numbers are stored.
-enum class Type : uint8_t { none = 0, string = 1, list = 2, set = 3, zset = 4, hash = 5, stream = 6 };
+enum class Type : uint8_t { none = 0, string = 1, list = 2, set = 3, zset = 4, hash = 5, stream = 6, json = 7 };
 
 /// As TYPE answers.
 BytesView name_of(Type type);
@@ -37,15 +37,16 @@ class Key {
   Status save();
   Status remove();
 
-  // Of a string.
+  // Of a string, and of the text of a JSON document.
 
   uint64_t length() const { return is_chunked() ? count : text_.size(); }
   /// Fewer bytes at its end.
   Result<Bytes> read(uint64_t offset = 0, uint64_t size = UINT64_MAX);
   /// Extends it with zeros as far as needed.
   Status write(uint64_t offset, BytesView bytes);
-  /// Makes it a string with this value, and keeps its expiry.
-  Status assign(BytesView bytes);
+  /// Gives it this value, and keeps its expiry.
+  Status assign(BytesView bytes, Type text_type = Type::string);
+  bool has_text() const { return type == Type::string || type == Type::json; }
 
   // Of a hash. `field` is the field's key in the tree. A field that expires has two more entries, behind all fields.
 
@@ -85,7 +86,7 @@ class Key {
   Status load(BytesView record);
   Result<Bytes> encode();
   Status take_value(Key& source);
-  bool is_chunked() const { return type == Type::string && count > 0; }
+  bool is_chunked() const { return has_text() && count > 0; }
   Status write_chunks(uint64_t offset, BytesView bytes);
   uint64_t field_count() const { return members.size() - 2 * expiring_fields; }
   Status find_field_expiries(Stored& stored);
