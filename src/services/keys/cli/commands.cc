@@ -89,7 +89,7 @@ void add_keys_commands(CLI::App& app, Chosen& chosen, DemoParts& demo) {
   CLI::App* scan = add("scan", "Print the names of keys", "  asterism keys scan 'cart:*' --type hash", scan_keys);
   scan->add_option("pattern", options->pattern, "Only names that match, with *, ? and [a-z]");
   scan->add_option("--type", options->type, "Only keys of this type")
-      ->check(CLI::IsMember({"string", "list", "set", "zset", "hash", "stream"}));
+      ->check(CLI::IsMember({"string", "list", "set", "zset", "hash", "stream", "ReJSON-RL"}));
   add_keyspace_options(*scan, *options);
 
   add("status", "Print the databases, and each group's slots, primary and replicas", "  asterism keys status",
