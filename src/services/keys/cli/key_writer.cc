@@ -5,6 +5,7 @@
 #include "front/command/output.h"
 #include "front/command/run_task.h"
 #include "services/keys/limits.h"
+#include "services/keys/resp/number.h"
 #include "services/keys/resp/slot.h"
 
 namespace asterism {
@@ -97,12 +98,18 @@ Status KeyWriter::begin(const rdb::Key& key) {
   }
   key_ = key;
   draft_.clear();
+  has_expiring_field_ = false;
   return {};
 }
 
 Status KeyWriter::add(rdb::Step step) {
+  if (step.command == "HSETEX") {
+    has_expiring_field_ = true;
+    // An expired field would not create the draft, which would then get no lifetime.
+    if (keys::resp::parse_integer(step.arguments[1]) <= core_.clock().wall_now().us / 1000) return {};
+  }
   const size_t cost = KeysClient::cost_of(step.arguments);
-  const bool joins = step_ && step.takes_many_members() && step_cost_ + cost <= step_cost_wanted;
+  const bool joins = step_ && step_->takes_members_of(step) && step_cost_ + cost <= step_cost_wanted;
   if (!joins) TRY_STATUS(queue_step());
   if (!key_) return {};
   if (joins) {
@@ -129,9 +136,13 @@ Status KeyWriter::end() {
     return finish({.commands = {std::move(set)}});
   }
   // A collection without members is no key, in Redis too.
-  if (draft_.empty()) return {};
+  if (draft_.empty()) {
+    counts_.expired += has_expiring_field_;
+    return {};
+  }
   return finish(
       {.draft = draft_,
+       .has_expiring_field = has_expiring_field_,
        .commands = {key->expires_ms ? KeysCommand{"PEXPIREAT", draft_, expiry} : KeysCommand{"PERSIST", draft_},
                     {options_.replaces ? "RENAME" : "RENAMENX", draft_, key->name}}});
 }
@@ -254,8 +265,8 @@ Status KeyWriter::send_finished() {
     answered += key.commands.size();
     const boost::json::value& last = replies[answered - 1];
     const std::optional<std::string> error = error_of_reply(first) ? error_of_reply(first) : error_of_reply(last);
-    if (first == 1 && error == "ERR no such key") {
-      // The key's time has come since it was read, so PEXPIREAT has deleted the draft.
+    if ((first == 1 || key.has_expiring_field) && error == "ERR no such key") {
+      // The time of the key or of all its fields has come since it was read, which has deleted the draft.
       ++counts_.expired;
     } else if (error) {
       return fail(ErrorCode::invalid_argument, "{}", *error);

@@ -48,6 +48,7 @@ class KeyWriter final : public rdb::Sink {
   /// A key whose value is complete, and that gets its name with the next flush().
   struct Finished {
     Bytes draft{};  // empty: `commands` is one SET
+    bool has_expiring_field = false;
     std::vector<KeysCommand> commands{};
   };
 
@@ -85,6 +86,7 @@ class KeyWriter final : public rdb::Sink {
   Bytes draft_;                    // empty until the key's first command is queued
   std::optional<rdb::Step> step_;  // not queued yet, so that further members can join it
   size_t step_cost_ = 0;
+  bool has_expiring_field_ = false;
 
   std::vector<KeysCommand> building_;
   std::vector<Finished> finished_;

@@ -14,9 +14,10 @@ constexpr size_t joined_arguments_max = 1000, joined_bytes_max = 1 << 20;
 
 Status dump(Call& call) {
   TRY(Key key, call.open(call.next()));
+  TRY_STATUS(call.keys.remove_expired_fields(key));
   if (!key.exists()) return call.answer_bulk(std::nullopt);
-  const uint16_t version = key.type == Type::stream ? rdb::full_version : rdb::plain_version;
-  Bytes payload(1, static_cast<char>(rdb_type_of(key.type)));
+  const uint16_t version = rdb_version_of(key);
+  Bytes payload(1, static_cast<char>(rdb_type_of(key)));
   uint64_t written = 0;
   TRY(const bool is_whole, write_rdb_value(std::move(key), written, reply_bytes_max, payload));
   if (!is_whole)
@@ -34,9 +35,10 @@ class Rebuilder {
       : call_(call.command, call.arguments, call.caller, call.keys, reply_), name_(name) {}
 
   Status add(rdb::Step step) {
-    const bool joins = step_ && step.takes_many_members() && step_->arguments.size() < joined_arguments_max &&
+    const bool joins = step_ && step_->takes_members_of(step) && step_->arguments.size() < joined_arguments_max &&
                        joined_bytes_ < joined_bytes_max;
     if (!joins) TRY_STATUS(run_step());
+    has_expiring_field |= step.command == "HSETEX";
     for (const Bytes& argument : step.arguments) joined_bytes_ += argument.size();
     if (joins)
       std::ranges::move(step.arguments, std::back_inserter(step_->arguments));
@@ -57,6 +59,8 @@ class Rebuilder {
     return call_.run_as(arguments);
   }
 
+  bool has_expiring_field = false;
+
  private:
   Bytes replies_;
   resp::Reply reply_{replies_, resp::Protocol::resp2};
@@ -66,7 +70,7 @@ class Rebuilder {
   size_t joined_bytes_ = 0;
 };
 
-/// The key must not exist. Every error undoes the command.
+/// The key must not exist, and does not afterwards if all its fields have expired. Every error undoes the command.
 Result<Key> rebuild(Call& call, BytesView name, BytesView value) {
   Rebuilder rebuilder(call, name);
   Status built = rdb::read_value(value, restored_string_bytes_max, std::bind_front(&Rebuilder::add, &rebuilder));
@@ -75,7 +79,8 @@ Result<Key> rebuild(Call& call, BytesView name, BytesView value) {
   if (code != ErrorCode::corrupt && code != ErrorCode::invalid_argument && code != ErrorCode::unsupported)
     return fail(built.error());
   TRY(Key key, call.open(name));
-  if (!built || !key.exists()) return fail(ErrorCode::unsupported, "Bad data format");
+  if (!built || (!key.exists() && !rebuilder.has_expiring_field))
+    return fail(ErrorCode::unsupported, "Bad data format");
   return key;
 }
 
@@ -115,6 +120,7 @@ Status restore(Call& call) {
   TRY_STATUS(old.remove());
   if (expiry_ms != 0 && expiry_ms <= now_ms) return call.ok();
   TRY(Key key, rebuild(call, name, *value));
+  if (!key.exists()) return call.ok();
   call.keys.changes.resize(changes);  // the steps are one change
   key.expiry_ms = static_cast<uint64_t>(expiry_ms);
   TRY_STATUS(key.save());

@@ -57,7 +57,7 @@ Status RdbRecords::write_first(size_t bytes_wanted, Bytes& bytes) {
     written_ = 0;
     if (key.expiry_ms != 0) out.u8(rdb::record::expiry_ms);
     if (key.expiry_ms != 0) out.u64_le(key.expiry_ms);
-    out.u8(rdb_type_of(key.type));
+    out.u8(rdb_type_of(key));
     out.string(key.name());
     needs_full_version |= key.type == Type::stream;
   }

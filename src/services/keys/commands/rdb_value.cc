@@ -19,6 +19,44 @@ Result<bool> write_string(Key& key, uint64_t& written, size_t bytes_wanted, Byte
   return (written += piece.size()) == key.length();
 }
 
+Result<bool> write_json(Key& key, uint64_t& written, size_t bytes_wanted, Bytes& bytes) {
+  rdb::Output out(bytes);
+  if (written == 0) {
+    out.length(rdb::json_module | rdb::json_as_text);
+    out.length(rdb::module_part::string);
+  }
+  TRY(const bool is_whole, write_string(key, written, bytes_wanted, bytes));
+  if (is_whole) out.length(rdb::module_part::end);
+  return is_whole;
+}
+
+/// A hash keeps the order of its fields, unless its values have records of their own, which may be large.
+Result<std::optional<std::vector<Tree::Item>>> fields_if_small(Key& hash) {
+  if (hash.members.pages_made() > member_count(hash) / 2) return std::nullopt;
+  return ordered_fields(hash);
+}
+
+/// Includes Key::expired_fields, which a reader drops.
+Result<bool> write_expiring_hash(Key& hash, uint64_t& written, size_t bytes_wanted, Bytes& bytes) {
+  rdb::Output out(bytes);
+  const uint64_t size = member_count(hash), earliest_ms = hash.first_field_expiry_ms();
+  if (written == 0) {
+    out.u64_le(earliest_ms);
+    out.length(size);
+  }
+  TRY(const auto fields, written == 0 ? fields_if_small(hash) : std::nullopt);
+  while (written < size) {
+    TRY(const Tree::Item field, fields ? (*fields)[written] : hash.members.at(written));
+    TRY(const uint64_t expiry_ms, hash.expiry_of(field.key));
+    out.length(expiry_ms == 0 ? 0 : expiry_ms - earliest_ms + 1);
+    out.string(member_in(field.key));
+    out.string(value_of_field(field.value));
+    ++written;
+    if (!fields && bytes.size() >= bytes_wanted) break;
+  }
+  return written == size;
+}
+
 Result<bool> write_members(Key& key, uint64_t& written, size_t bytes_wanted, Bytes& bytes) {
   rdb::Output out(bytes);
   const uint64_t size = member_count(key);
@@ -30,9 +68,7 @@ Result<bool> write_members(Key& key, uint64_t& written, size_t bytes_wanted, Byt
     ++written;
     return bytes.size() < bytes_wanted;
   };
-  // A hash keeps the order of its fields, unless its values have records of their own, which may be large.
-  const bool is_small_hash = key.type == Type::hash && written == 0 && key.members.pages_made() <= size / 2;
-  TRY(const auto fields, is_small_hash ? ordered_fields(key) : std::nullopt);
+  TRY(const auto fields, key.type == Type::hash && written == 0 ? fields_if_small(key) : std::nullopt);
   if (!fields) TRY_STATUS(key.members.visit(written, size, write));
   for (size_t i = 0; fields && i < fields->size(); ++i) write((*fields)[i].key, (*fields)[i].value);
   return written == size;
@@ -164,15 +200,30 @@ Result<bool> write_stream(Key key, uint64_t& written, size_t bytes_wanted, Bytes
 
 }  // namespace rdb_value
 
-uint8_t rdb_type_of(Type type) {
+uint8_t rdb_type_of(const Key& key) {
   using namespace rdb;
-  constexpr uint8_t types[] = {
-      0, record::string, record::list, record::set, record::zset_text_scores, record::hash, record::stream_2};
-  return types[static_cast<size_t>(type)];
+  if (key.expiring_fields > 0) return record::expiring_hash;
+  constexpr uint8_t types[] = {0,
+                               record::string,
+                               record::list,
+                               record::set,
+                               record::zset_text_scores,
+                               record::hash,
+                               record::stream_2,
+                               record::module};
+  return types[static_cast<size_t>(key.type)];
+}
+
+uint16_t rdb_version_of(const Key& key) {
+  if (key.expiring_fields > 0) return rdb::field_expiry_version;
+  if (key.type == Type::stream) return rdb::full_version;
+  return key.type == Type::json ? rdb::module_version : rdb::plain_version;
 }
 
 Result<bool> write_rdb_value(Key key, uint64_t& written, size_t bytes_wanted, Bytes& out) {
   if (key.type == Type::string) return rdb_value::write_string(key, written, bytes_wanted, out);
+  if (key.type == Type::json) return rdb_value::write_json(key, written, bytes_wanted, out);
+  if (key.expiring_fields > 0) return rdb_value::write_expiring_hash(key, written, bytes_wanted, out);
   if (key.type == Type::stream) return rdb_value::write_stream(std::move(key), written, bytes_wanted, out);
   return rdb_value::write_members(key, written, bytes_wanted, out);
 }

@@ -6,7 +6,9 @@
 namespace asterism::keys {
 
 /// The first byte of its record.
-uint8_t rdb_type_of(Type type);
+uint8_t rdb_type_of(const Key& key);
+/// The oldest version of the format that has this type.
+uint16_t rdb_version_of(const Key& key);
 
 /// Appends until `out` has so many bytes, or the value is complete, and says whether it is. `written` is 0 at first,
 /// and is passed on to the next call for the same key. Errors: those of Tree.

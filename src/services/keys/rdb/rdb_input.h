@@ -34,6 +34,7 @@ class Input {
   /// Passes on at least one piece. Only a compressed string is held whole. Also has the errors of `take`.
   Status string_in_pieces(const std::function<Status(BytesView)>& take);
 
+  uint64_t string_bytes_max() const { return string_bytes_max_; }
   /// CRC-64 of all bytes that were read.
   uint64_t checksum();
 

@@ -97,7 +97,7 @@ std::optional<BytesView> open_payload(BytesView payload) {
   constexpr size_t seal_bytes = sizeof(uint16_t) + sizeof(uint64_t);
   if (payload.size() < seal_bytes) return std::nullopt;
   ByteReader seal(payload.substr(payload.size() - seal_bytes));
-  if (seal.u16_le() > version_max) return std::nullopt;
+  if (const uint16_t version = seal.u16_le(); version > version_max && version != valkey_version) return std::nullopt;
   if (seal.u64_le() != checksum_of(payload.substr(0, payload.size() - sizeof(uint64_t)))) return std::nullopt;
   return payload.substr(0, payload.size() - seal_bytes);
 }

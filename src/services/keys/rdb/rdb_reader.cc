@@ -1,5 +1,6 @@
 #include "services/keys/rdb/rdb_reader.h"
 
+#include "services/keys/rdb/rdb_cbor.h"
 #include "services/keys/rdb/rdb_stream.h"
 #include "services/keys/resp/number.h"
 
@@ -17,6 +18,12 @@ std::string module_name(uint64_t id) {
   return name;
 }
 
+/// RedisJSON 1 had an encoding that is not read. The next one has the text first, and then the name of an index.
+bool is_readable_json(uint64_t module) {
+  const uint64_t encoding = module & module_encoding_mask;
+  return module - encoding == json_module && encoding >= json_as_text - 1 && encoding <= json_as_cbor;
+}
+
 class FileReader {
  public:
   FileReader(Input in, Sink& sink) : in_(std::move(in)), sink_(sink) {}
@@ -26,7 +33,7 @@ class FileReader {
     while (true) {
       TRY(const uint64_t type, in_.little_endian(1));
       if (type == record::end) break;
-      TRY_STATUS(type >= record::slot_info ? read_opcode(type) : read_key(type));
+      TRY_STATUS(type >= record::key_metadata ? read_opcode(type) : read_key(type));
     }
     if (version < first_version_with_checksum) return {};
     const uint64_t computed = in_.checksum();
@@ -37,25 +44,32 @@ class FileReader {
   }
 
   Status read_typed_value() {
-    TRY(const uint64_t type, in_.little_endian(1));
-    return read_value(type);
+    TRY(uint64_t type, in_.little_endian(1));
+    if (type == record::key_metadata) {
+      TRY_STATUS(skip_key_metadata());
+      TRY(type, in_.little_endian(1));
+    }
+    if (type != record::module) return read_value(type);
+    TRY(const uint64_t module, in_.length());
+    return is_readable_json(module) ? read_json(module) : unknown_record(type);
   }
 
  private:
   using Unpack = Result<Elements> (*)(BytesView);
 
   Result<int64_t> read_version() {
-    constexpr BytesView magic = "REDIS";
-    TRY(const Bytes head, in_.raw(magic.size() + 4));
-    if (head.starts_with("VALKEY"))
-      return fail(ErrorCode::unsupported, "this is the RDB format of Valkey 9 or later; those up to Valkey 8 are read");
+    constexpr size_t head_bytes = 9;
+    TRY(const Bytes head, in_.raw(head_bytes));
+    is_valkey_ = head.starts_with("VALKEY");
+    const BytesView magic = is_valkey_ ? "VALKEY" : "REDIS";
     const size_t digits = std::min(head.find_first_not_of('0', magic.size()), head.size());
     const int64_t version = keys::resp::parse_integer(head.substr(digits)).value_or(0);
     if (!head.starts_with(magic) || version < 1)
-      return fail(ErrorCode::corrupt, "this is no RDB file, which begins with REDIS and a version");
-    if (version > version_max)
-      return fail(ErrorCode::unsupported, "this is RDB version {}; those up to {} (Redis 7.4) are read", version,
-                  version_max);
+      return fail(ErrorCode::corrupt, "this is no RDB file, which begins with REDIS or VALKEY and a version");
+    if (version > (is_valkey_ ? valkey_version : version_max))
+      return fail(ErrorCode::unsupported,
+                  "this is RDB version {}; those up to {} (Redis 8.8) and {} (Valkey 9) are read", version, version_max,
+                  valkey_version);
     return version;
   }
 
@@ -76,9 +90,12 @@ class FileReader {
         return sink_.add_library(code);
       }
       case record::module_data: {
-        TRY(const std::string name, skip_module_value());
-        return sink_.skip_other("data of the module " + name);
+        TRY(const uint64_t module, in_.length());
+        TRY_STATUS(skip_module_parts());
+        return sink_.skip_other("data of the module " + module_name(module));
       }
+      case record::key_metadata:
+        return is_valkey_ ? skip_slot_import() : skip_key_metadata();
       case record::auxiliary:
         return skip_strings(2);
       case record::frequency:
@@ -103,15 +120,16 @@ class FileReader {
 
   Status read_key(uint64_t type) {
     TRY(key_.name, in_.string());
-    if (type == record::module) {
-      TRY(const std::string name, skip_module_value());
-      TRY_STATUS(sink_.skip_key(key_, "its type " + name + " belongs to a module"));
-    } else if (type == record::expiring_hash || type == record::expiring_hash_listpack) {
-      TRY_STATUS(skip_expiring_hash(type));
-      TRY_STATUS(sink_.skip_key(key_, "its fields have expiries of their own (HEXPIRE)"));
+    TRY(const uint64_t module, type == record::module ? in_.length() : 0);
+    if (type == record::module && !is_readable_json(module)) {
+      TRY_STATUS(skip_module_parts());
+      TRY_STATUS(sink_.skip_key(key_, "its type " + module_name(module) + " belongs to a module"));
+    } else if (type == record::array) {
+      TRY_STATUS(skip_array());
+      TRY_STATUS(sink_.skip_key(key_, "it is an array (ARSET)"));
     } else {
       TRY_STATUS(sink_.begin(key_));
-      TRY_STATUS(read_value(type));
+      TRY_STATUS(type == record::module ? read_json(module) : read_value(type));
       TRY_STATUS(sink_.end());
     }
     key_.expires_ms.reset();
@@ -151,12 +169,22 @@ class FileReader {
         return read_packed_pairs("HSET", unpack_ziplist);
       case record::hash_listpack:
         return read_packed_pairs("HSET", unpack_listpack);
+      case record::expiring_hash:
+        return read_expiring_hash();
+      case record::expiring_hash_listpack:
+        return read_expiring_listpack();
+      case record::valkey_expiring_hash:
+        return repeat([this] { return read_valkey_field(); });
       case record::stream_1:
         return read_stream(in_, 1, sink_);
       case record::stream_2:
         return read_stream(in_, 2, sink_);
       case record::stream_3:
         return read_stream(in_, 3, sink_);
+      case record::stream_4:
+        return read_stream(in_, 4, sink_);
+      case record::stream_5:
+        return read_stream(in_, 5, sink_);
       default:
         return unknown_record(type);
     }
@@ -174,10 +202,59 @@ class FileReader {
     return sink_.add({command, {std::move(member)}});
   }
 
-  Status read_field() {
+  /// An expiry of 0 is none.
+  Status add_field(Bytes field, Bytes value, uint64_t expiry_ms) {
+    if (expiry_ms == 0) return sink_.add({"HSET", {std::move(field), std::move(value)}});
+    // Valkey takes later times than Redis.
+    const Bytes time = std::to_string(std::min<uint64_t>(expiry_ms, field_expiry_ms_max));
+    return sink_.add({"HSETEX", {"PXAT", time, "FIELDS", "1", std::move(field), std::move(value)}});
+  }
+
+  Status read_field(uint64_t expiry_ms = 0) {
     TRY(Bytes field, in_.string());
     TRY(Bytes value, in_.string());
-    return sink_.add({"HSET", {std::move(field), std::move(value)}});
+    return add_field(std::move(field), std::move(value), expiry_ms);
+  }
+
+  Status read_expiring_hash() {
+    TRY(const uint64_t earliest_ms, in_.little_endian(8));
+    return repeat([&]() -> Status {
+      // 0: the field does not expire. 1: it expires at the earliest time.
+      TRY(const uint64_t offset_ms, in_.length());
+      return read_field(offset_ms == 0 ? 0 : earliest_ms + offset_ms - 1);
+    });
+  }
+
+  Status read_expiring_listpack() {
+    TRY_STATUS(in_.raw(8));  // the earliest expiry
+    TRY(const Bytes packed, in_.string());
+    TRY(Elements elements, unpack_listpack(packed));
+    if (elements.size() % 3 != 0) return damaged("a field of a hash lacks its value or its expiry");
+    for (size_t i = 0; i < elements.size(); i += 3) {
+      const int64_t expiry_ms = keys::resp::parse_integer(elements[i + 2]).value_or(-1);
+      if (expiry_ms < 0) return damaged("the expiry of a field is no time");
+      TRY_STATUS(add_field(std::move(elements[i]), std::move(elements[i + 1]), static_cast<uint64_t>(expiry_ms)));
+    }
+    return {};
+  }
+
+  Status read_valkey_field() {
+    constexpr uint64_t no_expiry = UINT64_MAX;
+    TRY(Bytes field, in_.string());
+    TRY(Bytes value, in_.string());
+    TRY(const uint64_t expiry_ms, in_.little_endian(8));
+    return add_field(std::move(field), std::move(value), expiry_ms == no_expiry ? 0 : expiry_ms);
+  }
+
+  Status read_json(uint64_t module) {
+    TRY(const uint64_t kind, in_.length());
+    if (kind != module_part::string) return damaged("a JSON value does not begin with its document");
+    TRY(Bytes document, in_.string());
+    if ((module & module_encoding_mask) == json_as_cbor) {
+      TRY(document, json_of_cbor(document, in_.string_bytes_max()));
+    }
+    TRY_STATUS(skip_module_parts());
+    return sink_.add({"JSON.SET", {"$", std::move(document)}});
   }
 
   Result<Bytes> read_score(uint64_t type) {
@@ -229,22 +306,12 @@ class FileReader {
     return {};
   }
 
-  Status skip_expiring_hash(uint64_t type) {
-    TRY_STATUS(in_.raw(8));  // the earliest expiry
-    if (type == record::expiring_hash_listpack) return skip_strings(1);
-    return repeat([this]() -> Status {
-      TRY_STATUS(in_.length());  // the field's expiry
-      return skip_strings(2);
-    });
-  }
-
-  /// Gives the module's name.
-  Result<std::string> skip_module_value() {
-    constexpr uint64_t end = 0, signed_integer = 1, unsigned_integer = 2, real_32 = 3, real_64 = 4, string = 5;
-    TRY(const uint64_t id, in_.length());
+  /// Up to the end of a module's value.
+  Status skip_module_parts() {
+    using namespace module_part;
     while (true) {
       TRY(const uint64_t kind, in_.length());
-      if (kind == end) return module_name(id);
+      if (kind == end) return {};
       if (kind > string) return damaged("a module's value has a part of an unknown kind");
       if (kind == signed_integer || kind == unsigned_integer) TRY_STATUS(in_.length());
       if (kind == real_32 || kind == real_64) TRY_STATUS(in_.raw(kind == real_32 ? 4 : 8));
@@ -252,8 +319,39 @@ class FileReader {
     }
   }
 
+  /// What modules have attached to the next key.
+  Status skip_key_metadata() {
+    return repeat([this]() -> Status {
+      TRY_STATUS(in_.raw(4));  // its class
+      return skip_module_parts();
+    });
+  }
+
+  Status skip_slot_import() {
+    TRY_STATUS(skip_strings(1));                                 // its name
+    TRY_STATUS(repeat([this] { return in_.skip_lengths(2); }));  // its ranges of slots
+    return sink_.skip_other("an unfinished migration of slots, whose keys may be stale here");
+  }
+
+  Status skip_array() {
+    constexpr uint64_t integer = 1, real = 2;
+    TRY(const uint64_t count, in_.length());
+    TRY(const uint64_t has_cursor, in_.length());
+    if (has_cursor != 0) TRY_STATUS(in_.length());
+    for (uint64_t i = 0; i < count; ++i) {
+      TRY_STATUS(in_.length());  // the element's index
+      TRY(const uint64_t kind, in_.length());
+      if (kind == integer || kind == real)
+        TRY_STATUS(in_.raw(8));
+      else
+        TRY_STATUS(skip_strings(1));
+    }
+    return {};
+  }
+
   Input in_;
   Sink& sink_;
+  bool is_valkey_ = false;
   Key key_;  // the next one, as far as the records before it have described it
 };
 

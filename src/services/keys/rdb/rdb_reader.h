@@ -21,8 +21,9 @@ struct Step {
   Elements arguments{};
   std::string_view subcommand{};  // stands before the key
 
-  /// Whether the arguments of the next step of the same value may be appended.
-  bool takes_many_members() const {
+  /// Whether the arguments of the next step of the same value may be appended to this one's.
+  bool takes_members_of(const Step& next) const {
+    if (command != next.command) return false;
     return command == "RPUSH" || command == "SADD" || command == "ZADD" || command == "HSET";
   }
 };
@@ -32,7 +33,8 @@ class Sink {
  public:
   virtual ~Sink() = default;
   virtual Status begin(const Key& key) = 0;
-  /// One piece of a string (APPEND), one member of a collection (RPUSH, SADD, ZADD, HSET), or a part of a stream.
+  /// One piece of a string (APPEND), one member of a collection (RPUSH, SADD, ZADD, HSET), a field that expires
+  /// (HSETEX with PXAT and a time that may have passed), a document (JSON.SET), or a part of a stream.
   virtual Status add(Step step) = 0;
   virtual Status end() = 0;
   /// The key has a value that no command rebuilds. There is no begin() for it.

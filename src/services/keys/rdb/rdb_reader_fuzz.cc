@@ -1,6 +1,7 @@
 #include "services/keys/rdb/rdb_reader.h"
 
 #include "engine/base/assert.h"
+#include "services/keys/rdb/rdb_cbor.h"
 
 /// Any bytes give the same steps however they are cut, and steps come only between begin() and end().
 using namespace asterism;
@@ -65,5 +66,6 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   (void)rdb::unpack_ziplist(packed);
   (void)rdb::unpack_intset(bytes);
   (void)rdb::unpack_zipmap(bytes);
+  (void)rdb::json_of_cbor(bytes, 1 << 20);
   return 0;
 }

@@ -152,31 +152,66 @@ TEST(RdbReader, ReadsAStreamWithItsGroupsInEachFormat) {
                                     "XADD 5-1 f x",
                                     "XADD 6-0 g y",
                                     "XSETID 6-0",
-                                    "XGROUP CREATE G 5-1",
+                                    "XGROUP CREATE G 5-1 ENTRIESREAD 1",
                                     "XGROUP CREATECONSUMER G C",
                                     "XCLAIM G C 0 5-1 TIME 100 RETRYCOUNT 2 FORCE JUSTID"};
   EXPECT_EQ(transcript_of_key(15, entries + group + consumer + pending), expected);
   expected[3] += " ENTRIESADDED 3 MAXDELETEDID 5-2";
-  expected[4] += " ENTRIESREAD -1";
+  expected[4] = "XGROUP CREATE G 5-1 ENTRIESREAD -1";
   const Bytes newer = entries + counters + group + unknown_entries_read + consumer;
   EXPECT_EQ(transcript_of_key(19, newer + pending), expected);
   EXPECT_EQ(transcript_of_key(21, newer + Bytes(8, '\1') + pending), expected);
+  const Bytes producers = hex("4064 4064  01 0170 01 0169 0501  01 00");
+  EXPECT_EQ(transcript_of_key(26, newer + Bytes(8, '\1') + pending + producers), expected);
+  expected.back() = "XCLAIM G  0 5-1 TIME 100 RETRYCOUNT 2 FORCE JUSTID";
+  EXPECT_EQ(transcript_of_key(27, newer + Bytes(8, '\1') + hex("00") + pending + producers), expected);
+}
+
+TEST(RdbReader, ReadsFieldsThatExpireInEachFormat) {
+  const Elements expected{"0/k", "HSETEX PXAT 104 FIELDS 1 a b", "HSET c d"};
+  const Bytes earliest = hex("6400000000000000");
+  EXPECT_EQ(transcript_of_key(24, earliest + hex("02  05 0161 0162  00 0163 0164")), expected);
+  EXPECT_EQ(transcript_of_key(25, earliest + listpack_of({"a", "b", "104", "c", "d", "0"})), expected);
+  EXPECT_EQ(transcript_of_key(22, hex("02  0161 0162 6800000000000000  0163 0164 ffffffffffffffff")), expected);
+  EXPECT_THAT(transcript_of_key(25, earliest + listpack_of({"a", "b"})).back(), HasSubstr("damaged"));
+}
+
+TEST(RdbReader, ReadsJsonAsTextAndAsCbor) {
+  const auto document_of = [](const char* encoding, const Bytes& stored) {
+    return transcript_of_key(7, hex("81 45e25238df912c") + hex(encoding) + hex("05") + sized(stored) + hex("00"))
+        .back();
+  };
+  EXPECT_EQ(document_of("03", "[1]"), "JSON.SET $ [1]");
+  EXPECT_EQ(
+      document_of("04", hex("a2 6161 86 f4 f5 f6 1903e8 3863 62220a  6162 83 f93c00 fa47c35000 fb3ff199999999999a")),
+      R"(JSON.SET $ {"a":[false,true,null,1000,-100,"\u0022\u000a"],"b":[1.0,100000.0,1.1]})");
+  EXPECT_EQ(document_of("04", hex("85 d840 42ff01  d84d 42feff  d854 4200be  d855 44cdcccc3d  da00010000 42c03f")),
+            "JSON.SET $ [[255,1],[-2],[-1.5],[0.1],[1.5]]");
+  for (const Bytes& malformed :
+       {hex("9bffffffffffffffff"), hex("a1 01 01"), hex("d855 41 00"), Bytes(200, '\x81') + '\0'})
+    EXPECT_THAT(document_of("04", malformed), HasSubstr("malformed CBOR"));
+}
+
+TEST(RdbReader, TellsRedisFromValkeyAtOpcode243) {
+  const Bytes rest = key_of(0, sized("v")) + hex("ff 0000000000000000");
+  EXPECT_THAT(transcript_of("REDIS0014" + hex("f3 01 01020304 0207 00") + rest), ElementsAre("0/k", "APPEND v"));
+  EXPECT_THAT(transcript_of("VALKEY080" + hex("f3 016a 01 0005") + rest),
+              ElementsAre(HasSubstr("migration of slots"), "0/k", "APPEND v"));
 }
 
 TEST(RdbReader, NamesWhatNoCommandRebuildsAndGoesOn) {
-  const Bytes module = hex("81 45e25238df912c03  0207  0300000000  040000000000000000  050161  00");
-  const Bytes earliest(8, '\1');
+  const Bytes module = hex("81 45e25238df912c00  0207  0300000000  040000000000000000  050161  00");
+  const Bytes array = hex("02 01 07  05 03 0178  06 01 7b00000000000000");
   EXPECT_THAT(transcript_of(file_of(key_of(7, module) + hex("f7") + module + hex("f5") + sized("#!lua name=lib\ncode") +
-                                    key_of(24, earliest + hex("01 05 0161 0162")) +
-                                    key_of(25, earliest + listpack_of({"a", "b", "0"})) + key_of(0, sized("v")))),
+                                    key_of(28, array) + key_of(0, sized("v")))),
               ElementsAre("k: its type ReJSON-RL belongs to a module", "data of the module ReJSON-RL",
-                          "#!lua name=lib\ncode", HasSubstr("HEXPIRE"), HasSubstr("HEXPIRE"), "0/k", "APPEND v"));
+                          "#!lua name=lib\ncode", HasSubstr("ARSET"), "0/k", "APPEND v"));
 }
 
 TEST(RdbReader, RefusesOtherFilesAndVersions) {
   EXPECT_THAT(transcript_of("id,name,price\n"), ElementsAre(HasSubstr("no RDB file")));
-  EXPECT_THAT(transcript_of("REDIS0013"), ElementsAre(HasSubstr("RDB version 13")));
-  EXPECT_THAT(transcript_of("VALKEY080"), ElementsAre(HasSubstr("Valkey 9")));
+  EXPECT_THAT(transcript_of("REDIS0015"), ElementsAre(HasSubstr("RDB version 15")));
+  EXPECT_THAT(transcript_of("VALKEY081"), ElementsAre(HasSubstr("RDB version 81")));
   EXPECT_THAT(transcript_of("REDIS0004\xff"), ElementsAre());
   EXPECT_THAT(transcript_of_key(99, "").back(), HasSubstr("type 99"));
 }

@@ -58,11 +58,27 @@ class NodeElements {
   std::span<const Bytes> rest_;
 };
 
-Status read_stream_entry(NodeElements& node, EntryId master, std::span<const Bytes> master_fields, Sink& sink) {
+/// What was read of a stream so far.
+struct StreamExtent {
+  std::optional<EntryId> first{};
+  EntryId last{};
+  uint64_t length = 0;
+
+  /// Redis 6 did not count the entries that a group has read. As in Redis 7, it is known only at either end, else -1.
+  int64_t entries_up_to(EntryId id) const {
+    if (!first || id < *first) return 0;
+    if (id == last) return static_cast<int64_t>(length);
+    return id == *first ? 1 : -1;
+  }
+};
+
+Status read_stream_entry(NodeElements& node, EntryId master, std::span<const Bytes> master_fields, StreamExtent& extent,
+                         Sink& sink) {
   TRY(const uint64_t flags, node.number());
   TRY(const uint64_t ms, node.number());
   TRY(const uint64_t sequence, node.number());
-  Elements arguments{EntryId{.ms = master.ms + ms, .sequence = master.sequence + sequence}.text()};
+  const EntryId id{.ms = master.ms + ms, .sequence = master.sequence + sequence};
+  Elements arguments{id.text()};
   if ((flags & entry_has_master_fields) != 0) {
     TRY(const std::span<const Bytes> values, node.take(master_fields.size()));
     for (size_t i = 0; i < values.size(); ++i) arguments.insert(arguments.end(), {master_fields[i], values[i]});
@@ -73,10 +89,11 @@ Status read_stream_entry(NodeElements& node, EntryId master, std::span<const Byt
   }
   TRY_STATUS(node.take(1));  // the entry's number of elements, for reading backwards
   if ((flags & entry_is_deleted) != 0) return {};
+  if (!extent.first) extent.first = id;
   return sink.add({"XADD", std::move(arguments)});
 }
 
-Status read_stream_node(Input& in, Sink& sink) {
+Status read_stream_node(Input& in, StreamExtent& extent, Sink& sink) {
   TRY(const Bytes master_bytes, in.string());
   TRY(const EntryId master, entry_id_of(master_bytes));
   TRY(const Bytes packed, in.string());
@@ -86,23 +103,24 @@ Status read_stream_node(Input& in, Sink& sink) {
   TRY(const uint64_t field_count, node.number());
   TRY(const std::span<const Bytes> master_fields, node.take(field_count));
   TRY_STATUS(node.take(1));  // a zero ends the master entry
-  while (!node.at_end()) TRY_STATUS(read_stream_entry(node, master, master_fields, sink));
+  while (!node.at_end()) TRY_STATUS(read_stream_entry(node, master, master_fields, extent, sink));
   return {};
 }
 
-Status read_stream_counters(Input& in, int format, Sink& sink) {
-  TRY(const uint64_t length, in.length());
-  if (length == 0) {
+Status read_stream_counters(Input& in, int format, StreamExtent& extent, Sink& sink) {
+  TRY(extent.length, in.length());
+  if (extent.length == 0) {
     // XSETID needs the key, and only MKSTREAM creates a stream without an entry.
     TRY_STATUS(sink.add({"XGROUP", {"empty", "0", "MKSTREAM"}, "CREATE"}));
     TRY_STATUS(sink.add({"XGROUP", {"empty"}, "DESTROY"}));
   }
-  TRY(const EntryId last, read_id_of_lengths(in));
-  if (format == 1) return sink.add({"XSETID", {last.text()}});
+  TRY(extent.last, read_id_of_lengths(in));
+  if (format == 1) return sink.add({"XSETID", {extent.last.text()}});
   TRY_STATUS(read_id_of_lengths(in));  // of the first entry
   TRY(const EntryId deleted, read_id_of_lengths(in));
   TRY(const uint64_t added, in.length());
-  return sink.add({"XSETID", {last.text(), "ENTRIESADDED", std::to_string(added), "MAXDELETEDID", deleted.text()}});
+  return sink.add(
+      {"XSETID", {extent.last.text(), "ENTRIESADDED", std::to_string(added), "MAXDELETEDID", deleted.text()}});
 }
 
 struct Delivery {
@@ -123,10 +141,7 @@ Result<Deliveries> read_deliveries(Input& in) {
   return deliveries;
 }
 
-Status read_consumer(Input& in, int format, const Bytes& group, const Deliveries& deliveries, Sink& sink) {
-  TRY(const Bytes name, in.string());
-  TRY_STATUS(in.raw(format >= 3 ? 2 * time_bytes : time_bytes));  // when it was seen and active, which no command sets
-  TRY_STATUS(sink.add({"XGROUP", {group, name}, "CREATECONSUMER"}));
+Status read_pending_of(Input& in, const Bytes& group, const Bytes& name, const Deliveries& deliveries, Sink& sink) {
   TRY(const uint64_t count, in.length());
   for (uint64_t i = 0; i < count; ++i) {
     TRY(const EntryId id, read_raw_id(in));
@@ -139,30 +154,54 @@ Status read_consumer(Input& in, int format, const Bytes& group, const Deliveries
   return {};
 }
 
-Status read_consumer_group(Input& in, int format, Sink& sink) {
+Status read_consumer(Input& in, int format, const Bytes& group, const Deliveries& deliveries, Sink& sink) {
+  TRY(const Bytes name, in.string());
+  TRY_STATUS(in.raw(format >= 3 ? 2 * time_bytes : time_bytes));  // when it was seen and active, which no command sets
+  TRY_STATUS(sink.add({"XGROUP", {group, name}, "CREATECONSUMER"}));
+  return read_pending_of(in, group, name, deliveries, sink);
+}
+
+Status read_consumer_group(Input& in, int format, const StreamExtent& extent, Sink& sink) {
   TRY(const Bytes name, in.string());
   TRY(const EntryId last, read_id_of_lengths(in));
-  Elements arguments{name, last.text()};
+  int64_t entries_read = extent.entries_up_to(last);
   if (format >= 2) {
-    TRY(const uint64_t entries_read, in.length());
-    arguments.insert(arguments.end(), {"ENTRIESREAD", std::to_string(static_cast<int64_t>(entries_read))});
+    TRY(const uint64_t stored, in.length());
+    entries_read = static_cast<int64_t>(stored);
   }
-  TRY_STATUS(sink.add({"XGROUP", std::move(arguments), "CREATE"}));
+  TRY_STATUS(sink.add({"XGROUP", {name, last.text(), "ENTRIESREAD", std::to_string(entries_read)}, "CREATE"}));
   TRY(const Deliveries deliveries, read_deliveries(in));
   TRY(const uint64_t consumers, in.length());
   for (uint64_t i = 0; i < consumers; ++i) TRY_STATUS(read_consumer(in, format, name, deliveries, sink));
-  return {};
+  // The entries that XNACK has released have no consumer. One without a name gets them, so that others can claim them.
+  return format >= 5 ? read_pending_of(in, name, "", deliveries, sink) : Status();
+}
+
+/// The ids by which XADD with IDMP finds a repeated entry.
+Status skip_producers(Input& in) {
+  TRY_STATUS(in.skip_lengths(2));  // for how long and how many are kept
+  TRY(const uint64_t producers, in.length());
+  for (uint64_t producer = 0; producer < producers; ++producer) {
+    TRY_STATUS(in.string());
+    TRY(const uint64_t ids, in.length());
+    for (uint64_t i = 0; i < ids; ++i) {
+      TRY_STATUS(in.string());
+      TRY_STATUS(read_id_of_lengths(in));
+    }
+  }
+  return in.skip_lengths(2);  // how many were added and repeated
 }
 
 }  // namespace
 
 Status read_stream(Input& in, int format, Sink& sink) {
+  StreamExtent extent;
   TRY(const uint64_t nodes, in.length());
-  for (uint64_t i = 0; i < nodes; ++i) TRY_STATUS(read_stream_node(in, sink));
-  TRY_STATUS(read_stream_counters(in, format, sink));
+  for (uint64_t i = 0; i < nodes; ++i) TRY_STATUS(read_stream_node(in, extent, sink));
+  TRY_STATUS(read_stream_counters(in, format, extent, sink));
   TRY(const uint64_t groups, in.length());
-  for (uint64_t i = 0; i < groups; ++i) TRY_STATUS(read_consumer_group(in, format, sink));
-  return {};
+  for (uint64_t i = 0; i < groups; ++i) TRY_STATUS(read_consumer_group(in, format, extent, sink));
+  return format >= 4 ? skip_producers(in) : Status();
 }
 
 }  // namespace asterism::rdb
