@@ -19,7 +19,11 @@ namespace {
 class KeysExport {
  public:
   KeysExport(const KeysOptions& options, RealCore& core, KeysClient& client, const Descriptor& file)
-      : options_(options), core_(core), client_(client), file_(file), bar_(!options.json) {}
+      : options_(options), core_(core), client_(client), file_(file), bar_(!options.json) {
+    for (const uint16_t version :
+         {rdb::plain_version, rdb::module_version, rdb::full_version, rdb::field_expiry_version})
+      checksums_[version] = rdb::checksum_of(rdb::file_header(version));
+  }
 
   Status write_file() {
     TRY(const boost::json::object plan, *run_task(core_, client_.snapshot({{"cluster", client_.is_cluster}})));
@@ -35,11 +39,18 @@ class KeysExport {
   void print_summary() const {
     if (options_.json)
       return print_line(boost::json::serialize(boost::json::object{{"exported", keys_}, {"rdb_version", version_}}));
-    print_line(fmt::format("{} exported to {} ({}), which Redis {} and later load", plural(with_commas(keys_), "key"),
-                           options_.file, byte_words(bytes_), version_ == rdb::full_version ? "7.0" : "2.6"));
+    print_line(fmt::format("{} exported to {} ({}), which Redis {} and later load{}", plural(with_commas(keys_), "key"),
+                           options_.file, byte_words(bytes_), oldest_redis(),
+                           has_json_ ? ", with the JSON module" : ""));
   }
 
  private:
+  std::string_view oldest_redis() const {
+    if (has_json_) return "8.0";
+    if (version_ == rdb::field_expiry_version) return "7.4";
+    return version_ == rdb::full_version ? "7.0" : "2.6";
+  }
+
   Status write_at(uint64_t offset, Bytes bytes) const {
     return write_all_at(file_.get(), offset, {Buffer(std::move(bytes))}, options_.file);
   }
@@ -56,6 +67,7 @@ class KeysExport {
       TRY_STATUS(write_at(offset, std::move(records)));
       keys_ = keys_before + static_cast<uint64_t>(integer_member(piece, "keys"));
       version_ = std::max(version_, static_cast<uint16_t>(integer_member(piece, "version")));
+      has_json_ |= piece.contains("has_json") && piece.at("has_json") == true;
       bar_.show(-1, fmt::format("{}, {}", plural(with_commas(keys_), "key"), byte_words(bytes_)));
       if (integer_member(piece, "id") == 0) return {};
       for (const char* name : {"node", "id"}) wanted[name] = integer_member(piece, name);
@@ -68,8 +80,8 @@ class KeysExport {
   const Descriptor& file_;
   ProgressBar bar_;
   uint16_t version_ = rdb::plain_version;
-  std::map<uint16_t, uint64_t> checksums_{{rdb::plain_version, rdb::checksum_of(rdb::file_header(rdb::plain_version))},
-                                          {rdb::full_version, rdb::checksum_of(rdb::file_header(rdb::full_version))}};
+  std::map<uint16_t, uint64_t> checksums_;
+  bool has_json_ = false;
   uint64_t keys_ = 0, bytes_ = rdb::file_header(rdb::plain_version).size();
 };
 

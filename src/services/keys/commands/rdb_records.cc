@@ -10,7 +10,7 @@ Status RdbRecords::write_some(size_t bytes_wanted, Bytes& out) {
   if (std::exchange(lacks_functions_, false)) {
     Keyspace all(map_, head_, now_ms_);
     TRY_STATUS(write_rdb_functions(all, out));
-    needs_full_version |= head_.databases[functions_database].keys > 0;
+    if (head_.databases[functions_database].keys > 0) version = rdb::full_version;
   }
   while (!is_done() && out.size() < bytes_wanted) {
     if (!listed_.empty()) {
@@ -59,7 +59,8 @@ Status RdbRecords::write_first(size_t bytes_wanted, Bytes& bytes) {
     if (key.expiry_ms != 0) out.u64_le(key.expiry_ms);
     out.u8(rdb_type_of(key));
     out.string(key.name());
-    needs_full_version |= key.type == Type::stream;
+    version = std::max(version, rdb_version_of(key));
+    has_json |= key.type == Type::json;
   }
   TRY(const bool is_whole, write_rdb_value(std::move(key), *written_, bytes_wanted, bytes));
   if (!all.draft.budget.report_work()) return fail(ErrorCode::closed, "the snapshot is not wanted any more");

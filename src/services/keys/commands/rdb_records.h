@@ -3,6 +3,7 @@
 
 #include <deque>
 
+#include "services/keys/rdb/rdb_format.h"
 #include "services/keys/store/keyspace.h"
 
 namespace asterism::keys {
@@ -21,7 +22,9 @@ class RdbRecords {
   // Of what was written so far.
 
   uint64_t keys = 0;
-  bool needs_full_version = false;
+  /// The oldest that holds it.
+  uint16_t version = rdb::plain_version;
+  bool has_json = false;
 
  private:
   Status list_some();

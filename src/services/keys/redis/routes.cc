@@ -6,7 +6,6 @@
 #include "engine/base/utf8.h"
 #include "engine/cluster/group_load.h"
 #include "front/service/json_router.h"
-#include "services/keys/rdb/rdb_format.h"
 #include "services/keys/redis/command_batch.h"
 #include "services/keys/redis/json_word.h"
 
@@ -174,9 +173,8 @@ Task<Result<json::object>> snapshot_route(Server& server, JsonCall& call) {
   piece.set_node(static_cast<uint32_t>(call.number("node")));
   piece.set_id(call.number("id"));
   CO_TRY(piece, co_await server.snapshots.next(std::move(piece)));
-  json::object answer{{"keys", piece.keys()},
-                      {"version", piece.needs_full_version() ? rdb::full_version : rdb::plain_version},
-                      {"node", piece.node()}};
+  json::object answer{
+      {"keys", piece.keys()}, {"version", piece.version()}, {"has_json", piece.has_json()}, {"node", piece.node()}};
   answer["records"] = to_base64(piece.records());
   if (!piece.is_last()) answer["id"] = piece.id();
   co_return answer;

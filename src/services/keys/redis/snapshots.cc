@@ -83,7 +83,8 @@ Task<Result<Bytes>> Snapshots::serve(RpcRequest request) {
   piece.set_records(snapshot->unsent.substr(0, 2 * snapshot_piece_bytes));
   snapshot->unsent.erase(0, piece.records().size());
   piece.set_keys(snapshot->records.keys);
-  piece.set_needs_full_version(snapshot->records.needs_full_version);
+  piece.set_version(snapshot->records.version);
+  piece.set_has_json(snapshot->records.has_json);
   piece.set_is_last(snapshot->records.is_done() && snapshot->unsent.empty());
   if (!written || piece.is_last()) open_.erase(piece.id());
   CO_TRY_STATUS(written);
