@@ -120,6 +120,8 @@ Status RedisSnapshot::open(const RedisUrl& url) {
   // These spare Redis a file and a buffer of later writes. An older Redis refuses them, and SYNC works all the same.
   TRY_STATUS(ask({"REPLCONF", "capa", "eof"}));
   TRY_STATUS(ask({"REPLCONF", "rdb-only", "1"}));
+  // Valkey sends a replica that names no version the format of Valkey 8, and fails at a field that expires.
+  TRY_STATUS(ask({"REPLCONF", "version", "9.0.0"}));
   TRY(const std::string head, ask({"SYNC"}));
   if (head.starts_with("-NOAUTH"))
     return fail(ErrorCode::unauthorized, "Redis wants a password: write redis://:PASSWORD@HOST, or set REDISCLI_AUTH");
