@@ -40,10 +40,19 @@ Result<std::vector<Tree::Item>> gather_page(Call& call, Key& key, Ranks range, u
   return items;
 }
 
+/// Redis sends such a set in one reply, and in ascending order.
+Result<bool> is_set_of_integers(Call& call, Key& key) {
+  const uint64_t size = key.members.size();
+  if (key.type != Type::set || size > ordered_integers_max || call.caller.level < cache_feature_level) return false;
+  bool are_integers = true;
+  TRY_STATUS(key.members.visit(
+      0, size, [&](BytesView at, BytesView) { return are_integers = resp::parse_integer(member_in(at)).has_value(); }));
+  return are_integers;
+}
+
 void order_integers(std::vector<Tree::Item>& items) {
   const auto number = [](const Tree::Item& item) { return resp::parse_integer(member_in(item.key)); };
-  if (std::ranges::all_of(items, [&](const Tree::Item& item) { return number(item).has_value(); }))
-    std::ranges::sort(items, {}, number);
+  std::ranges::sort(items, {}, number);
 }
 
 /// Different ranks below `size`, by Floyd's algorithm.
@@ -93,7 +102,8 @@ Status scan_members(Call& call, Type type, WriteValue write_value) {
   TRY(const uint64_t from,
       options.cursor > UINT32_MAX ? size : key.members.rank_of(hash_key(static_cast<uint32_t>(options.cursor))));
   uint64_t to = size, cursor = 0;
-  if (size > scanned_at_once && options.count < size - from) {
+  TRY(const bool has_integers, is_set_of_integers(call, key));
+  if (!has_integers && size > scanned_at_once && options.count < size - from) {
     // Members with equal hashes come in one reply.
     TRY(const Tree::Item last, key.members.at(from + options.count - 1));
     const uint32_t next_hash = load_big_endian<uint32_t>(last.key.data() + 1) + 1;
@@ -101,8 +111,7 @@ Status scan_members(Call& call, Type type, WriteValue write_value) {
     cursor = to == size ? 0 : next_hash;
   }
   TRY(auto items, gather_page(call, key, {from, to}, cursor));
-  if (type == Type::set && size <= ordered_integers_max && call.caller.level >= cache_feature_level)
-    order_integers(items);
+  if (has_integers) order_integers(items);
   std::vector<const Tree::Item*> chosen;
   for (const Tree::Item& item : items) {
     TRY(const uint64_t expiry_ms, key.expired_fields > 0 ? key.expiry_of(item.key) : 0);

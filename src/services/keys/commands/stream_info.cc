@@ -114,7 +114,11 @@ Status write_position(Call& call, StreamGroup& group) {
   const Fields fields{call.reply};
   fields.text("last-delivered-id", group.last_id().text());
   fields.known("entries-read", group.record.entries_read());
-  fields.known("lag", read < 0 ? -1 : static_cast<int64_t>(group.stream.head.entries_added()) - read);
+  const int64_t lag = static_cast<int64_t>(group.stream.head.entries_added()) - read;
+  call.reply.bulk("lag");
+  // It is negative where ENTRIESREAD has named more entries than were added.
+  const bool is_known = read >= 0 && (lag >= 0 || call.caller.level >= cache_feature_level);
+  is_known ? call.reply.integer(lag) : call.reply.null();
   return {};
 }
 
