@@ -14,7 +14,7 @@ constexpr asterism::BytesView words[] = {
     "weights", "aggregate", "match", "rank", "maxlen", "minid", "~", "streams", "group", "create", "mkstream",
     "setid", "destroy", "delconsumer", "block", "force", "justid", "idle", "stream", "groups", "consumers", "full",
     "by", "store", "alpha", "bit", "and", "not", "idx", "before", "replace", "db", "usage", "entriesread",
-    "entriesadded"};
+    "entriesadded", "fields", "persist", "keepttl", "fnx", "$..*", "$.a[0]", ".a", "[1]", "{\"a\":null}", "\"s\""};
 // clang-format on
 
 }  // namespace
@@ -25,8 +25,14 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   constexpr size_t commands_max = 40;
   TestDatabases run;
   ByteReader in({reinterpret_cast<const char*>(data), size});
-  constexpr BytesView seeds[] = {
-      "rpush a 1 2 3", "zadd a 1 a 2 b", "hset a a 1", "sadd a 1 b", "xgroup create a a 0 mkstream", "set a 1"};
+  constexpr BytesView seeds[] = {"rpush a 1 2 3",
+                                 "zadd a 1 a 2 b",
+                                 "hset a a 1",
+                                 "sadd a 1 b",
+                                 "xgroup create a a 0 mkstream",
+                                 "set a 1",
+                                 "hsetex a px 1000 fields 2 a 1 b 2",
+                                 "json.set a $ '{\"a\":[1,[true],\"s\"]}'"};
   run(seeds[size % std::size(seeds)]);
   for (size_t count = 0; !in.at_end() && count < commands_max; ++count) {
     const Command& command = *all_commands()[in.u8() % all_commands().size()];
