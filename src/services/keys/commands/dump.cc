@@ -132,6 +132,8 @@ Status restore(Call& call) {
 constexpr Command table[] = {
     {"dump", 2, flag::reads | flag::added, one_key, dump},
     {"restore", -4, flag::adds | flag::added, one_key, restore},
+    // MIGRATE of a Redis Cluster sends it.
+    {"restore-asking", -4, flag::adds | flag::added, one_key, restore},
 };
 
 }  // namespace asterism::keys::dumps

@@ -81,7 +81,7 @@ BytesView generic_event(std::string_view command, const KeyChange& change) {
   if (command.starts_with("rename")) return change.exists ? "rename_to" : "rename_from";
   if (command == "move") return change.exists ? "move_to" : "move_from";
   if (command == "copy") return "copy_to";
-  if (command == "restore") return change.exists ? "restore" : "del";
+  if (command.starts_with("restore")) return change.exists ? "restore" : "del";
   if (command == "del" || command == "unlink" || command == "getdel") return "del";
   if (!command.contains("expire") && command != "getex" && command != "persist") return "";
   return !change.exists ? "del" : change.expires ? "expire" : "persist";
