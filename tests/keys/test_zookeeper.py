@@ -46,6 +46,19 @@ def test_znodes_are_the_same_on_every_node(cluster):
         assert third.exists("/app/config") and third.get("/zookeeper/config")[0] == b""
 
 
+def test_only_its_size_limits_a_multi(cluster):
+    with kazoo(cluster, 0) as client:
+        client.create("/m")
+        many = client.transaction()
+        for number in range(18_000):
+            many.create(f"/m/{number}")
+        assert many.commit()[-1] == "/m/17999" and client.exists("/m").numChildren == 18_000
+        gone = client.transaction()
+        for number in range(18_000):
+            gone.delete(f"/m/{number}")
+        assert all(result is True for result in gone.commit())
+
+
 def test_pipelined_requests_keep_their_order(cluster):
     with kazoo(cluster, 1) as client:
         client.create("/order")

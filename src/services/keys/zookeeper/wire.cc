@@ -1,7 +1,5 @@
 #include "services/keys/zookeeper/wire.h"
 
-#include "services/keys/zookeeper/limits.h"
-
 namespace asterism::keys::zookeeper {
 
 namespace {
@@ -68,8 +66,6 @@ Status decode_parts(JuteReader& in, Request& multi) {
     if (header.done || in.failed()) return {};
     if (!may_be_part(multi.op, header.op))
       return fail(ErrorCode::corrupt, "a multi cannot have the operation {}", std::to_underlying(header.op));
-    if (multi.parts.size() == multi_parts_max)
-      return fail(ErrorCode::too_large, "a multi has more than {} operations", multi_parts_max);
     multi.parts.push_back({.op = header.op});
     describe_operation(in, multi.parts.back());
   }

@@ -177,7 +177,7 @@ struct Request {
   KeptWatches kept{};
   std::vector<Request> parts{};  // of a multi
 
-  /// An unknown operation is decoded without its fields. Errors: corrupt, too_large.
+  /// An unknown operation is decoded without its fields. Errors: corrupt.
   static Result<Request> decode(BytesView frame);
   Bytes encode() const;
 };

@@ -53,10 +53,6 @@ TEST(ZooKeeperWire, AFrameIsIncompleteUntilItsLastByte) {
 TEST(ZooKeeperWire, BoundsMultisAndAnnouncedCounts) {
   EXPECT_FALSE(Request::decode(Request{.op = Op::multi, .parts = {{.op = Op::multi}}}.encode()));
   EXPECT_FALSE(Request::decode(Request{.op = Op::multi_read, .parts = {{.op = Op::remove}}}.encode()));
-  Request many{.op = Op::multi, .parts = std::vector<Request>(multi_parts_max, {.op = Op::check})};
-  EXPECT_TRUE(Request::decode(many.encode()));
-  many.parts.push_back({.op = Op::check});
-  EXPECT_EQ(Request::decode(many.encode()).error().code, ErrorCode::too_large);
   EXPECT_FALSE(Request::decode(to_jute(int32_t{1}, Op::set_watches, int64_t{0}, int32_t{INT32_MAX})));
 }
 
