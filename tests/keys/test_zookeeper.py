@@ -165,6 +165,8 @@ def test_four_letter_words(cluster):
         assert (word(cluster, 0, "ruok"), word(cluster, 0, "isro")) == ("imok", "rw")
         assert all(f"sid=0x{client.client_id[0]:x}," in word(cluster, 0, letters) for letters in ("cons", "stat"))
         assert f"clientPort={endpoint(cluster, 0)[1]}\n" in word(cluster, 0, "conf")
+        members = [line.split(";")[1] for line in word(cluster, 0, "conf").splitlines() if ":participant;" in line]
+        assert members == ["%s:%d" % endpoint(cluster, node) for node in range(3)]
         counts = [dict(line.split("\t") for line in word(cluster, node, "mntr").splitlines()) for node in range(3)]
         assert sorted(each["zk_server_state"] for each in counts) == ["follower", "follower", "leader"]
         assert "is not executed" in word(cluster, 0, "wchp")

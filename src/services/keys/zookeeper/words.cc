@@ -2,6 +2,7 @@
 
 #include "services/keys/zookeeper/limits.h"
 #include "services/keys/zookeeper/path.h"
+#include "services/keys/zookeeper/service.h"
 
 namespace asterism::keys::zookeeper {
 
@@ -55,10 +56,27 @@ std::string monitor_report(const Server& server, const proto::Answer& counts) {
       counts.head().ephemerals(), counts.sessions());
 }
 
+/// Both ports of ZooKeeper's servers for one another are the node's one port for other nodes.
+std::string list_members(const Server& server) {
+  const auto& cluster = server.context.member.cluster;
+  const GroupInfo* group = cluster.groups().find(server.group.id());
+  std::string text;
+  for (const auto& [id, node] : cluster.nodes()) {
+    const Address client = node.client_address(std::string(client_port.name));
+    if (client.port == 0) continue;
+    const bool votes = group == nullptr || std::ranges::count(group->replicas, id) > 0;
+    text += fmt::format("server.{}={}:{}:{};{}\n", id.value, node.rpc_address().to_string(), node.rpc_port,
+                        votes ? "participant" : "observer", client.to_string());
+  }
+  return text;
+}
+
 std::string settings_report(const Server& server) {
-  return fmt::format("clientPort={}\nmaxClientCnxns={}\nminSessionTimeout={}\nmaxSessionTimeout={}\nserverId={}\n",
-                     server.port, connections_max, session_timeout_least / 1ms, session_timeout_most / 1ms,
-                     server.context.self.value);
+  return fmt::format(
+      "clientPort={}\nmaxClientCnxns={}\nminSessionTimeout={}\nmaxSessionTimeout={}\nserverId={}\nmembership: "
+      "\n{}version=0\n",
+      server.port, connections_max, session_timeout_least / 1ms, session_timeout_most / 1ms, server.context.self.value,
+      list_members(server));
 }
 
 }  // namespace
