@@ -118,7 +118,7 @@ Status restore(Call& call) {
 
   const size_t changes = call.keys.changes.size();
   TRY_STATUS(old.remove());
-  if (expiry_ms != 0 && expiry_ms <= now_ms) return call.ok();
+  if (expiry_ms != 0 && std::cmp_less_equal(expiry_ms, call.keys.expiry_clock_ms())) return call.ok();
   TRY(Key key, rebuild(call, name, *value));
   if (!key.exists()) return call.ok();
   call.keys.changes.resize(changes);  // the steps are one change

@@ -91,7 +91,7 @@ Status set_expiry(Call& call, int64_t unit_ms, bool is_relative) {
   if (if_later && (!has_expiry || time <= before)) return call.answer(0);
   if (if_earlier && has_expiry && time >= before) return call.answer(0);
   key.expiry_ms = static_cast<uint64_t>(time);
-  TRY_STATUS(time <= now ? key.remove() : key.save());
+  TRY_STATUS(std::cmp_less_equal(time, call.keys.expiry_clock_ms()) ? key.remove() : key.save());
   return call.answer(1);
 }
 
@@ -104,7 +104,8 @@ template <uint64_t unit_ms, bool is_relative>
 Status ttl(Call& call) {
   TRY(const Key key, call.open(call.next()));
   if (key.expiry_ms == 0) return call.answer(key.exists() ? -1 : -2);
-  return call.answer_count((key.expiry_ms - (is_relative ? call.keys.now_ms : 0) + unit_ms / 2) / unit_ms);
+  const uint64_t base_ms = is_relative ? std::min(call.keys.now_ms, key.expiry_ms) : 0;
+  return call.answer_count((key.expiry_ms - base_ms + unit_ms / 2) / unit_ms);
 }
 
 Status persist(Call& call) {

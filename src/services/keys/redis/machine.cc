@@ -3,6 +3,7 @@
 #include "engine/base/proto_fields.h"
 #include "engine/base/work.h"
 #include "services/keys/commands/channels.h"
+#include "services/keys/commands/follow.h"
 #include "services/keys/commands/waiters.h"
 #include "services/keys/defects.h"
 #include "services/keys/redis/pieces.h"
@@ -107,6 +108,23 @@ Result<Bytes> Machine::take(BytesView command) {
   return outcome;
 }
 
+Stage Machine::write_stage(Stage::Room room) {
+  return {.map = records_,
+          .head = head_,
+          .now_ms = entry_ms(),
+          .group = number(),
+          .mode = Stage::Mode::write,
+          .room = room,
+          .commit = [this](Keyspace& keys) { return committer_.commit_within_limit(keys); },
+          .level = level(),
+          .on_costly =
+              [this] {
+                if (level() >= long_commands_feature_level) end_batch();
+              },
+          .counts = &committer_.counts,
+          .uses = &uses_};
+}
+
 Result<Bytes> Machine::take_calls(BytesView bytes) {
   TRY(Calls calls, Calls::in(bytes));
   return calls.uploaded_pieces == 0 ? run_logged(calls) : take_upload(calls);
@@ -138,23 +156,9 @@ Result<Bytes> Machine::run_logged(const Calls& calls) {
   hot_keys_.note(calls, shared_.clock.now());
   // A large reply is stored until its node has fetched it.
   const bool has_room = level() >= cache_feature_level && !calls.wants_small_reply && !calls.lacks_disk;
-  const Stage stage{.map = records_,
-                    .head = head_,
-                    .now_ms = entry_ms(),
-                    .group = number(),
-                    .mode = Stage::Mode::write,
-                    .room = has_room ? Stage::Room::large : Stage::Room::small,
-                    .commit = [this](Keyspace& keys) { return committer_.commit_within_limit(keys); },
-                    .level = level(),
-                    .on_costly =
-                        [this] {
-                          if (level() >= long_commands_feature_level) end_batch();
-                        },
-                    .counts = &committer_.counts,
-                    .uses = &uses_};
   const uint64_t version = head_.version;
   Outcome outcome;
-  run_calls(stage, calls, outcome);
+  run_calls(write_stage(has_room ? Stage::Room::large : Stage::Room::small), calls, outcome);
   has_unsaved_head_ |= head_.version != version;
   if (has_room && outcome.replies.size() > reply_bytes_max) {
     outcome.stored_pieces = pieces::count_for(outcome.replies.size());
@@ -166,6 +170,10 @@ Result<Bytes> Machine::run_logged(const Calls& calls) {
 
 Result<Bytes> Machine::take_other(const proto::Entry& entry) {
   if (entry.has_subscribe()) return take_subscribe(entry.subscribe());
+  if (entry.has_follow()) {
+    has_unsaved_head_ = true;
+    return follow::take(write_stage(Stage::Room::small), entry.follow()).encode();
+  }
   if (entry.has_evict()) {
     has_unsaved_head_ = true;
     TRY_STATUS(committer_.evict(entry.evict(), entry_ms()));

@@ -52,6 +52,7 @@ class Machine final : public GroupMachine {
   Status load() override;
   Status end_entry() override;
 
+  Stage write_stage(Stage::Room room);
   Result<Bytes> take_calls(BytesView bytes);
   Result<Bytes> take_upload(Calls& calls);
   Result<Bytes> run_logged(const Calls& calls);

@@ -12,6 +12,9 @@ static void write_settings(ByteWriter& out, const Head& head) {
   out.u8(static_cast<uint8_t>(settings.policy));
   out.varint(settings.events);
   out.u8(settings.is_tracked);
+  out.varint(settings.follower);
+  out.varint(settings.followed_write);
+  out.varint(settings.expiry_held_until_ms);
   out.varint(head.stored_bytes);
   out.sized(head.uncounted_from);
 }
@@ -20,7 +23,10 @@ static void read_settings(ByteReader& in, Head& head) {
   head.settings = {.bytes_max = in.varint(),
                    .policy = static_cast<EvictionPolicy>(in.u8()),
                    .events = static_cast<uint32_t>(in.varint()),
-                   .is_tracked = in.u8() != 0};
+                   .is_tracked = in.u8() != 0,
+                   .follower = in.varint(),
+                   .followed_write = in.varint(),
+                   .expiry_held_until_ms = in.varint()};
   head.stored_bytes = in.varint();
   head.uncounted_from = in.sized();
   if (head.settings.policy > EvictionPolicy::volatile_ttl) in.fail();

@@ -295,7 +295,7 @@ Status Keyspace::count_changed_bytes() {
 std::optional<uint64_t> Keyspace::next_tidying_ms(const Head& head) {
   if (head.has_garbage() || !head.uncounted_from.empty()) return 0;
   if (head.first_expiry_ms == 0) return std::nullopt;
-  return head.first_expiry_ms + expiry_delay_ms;
+  return std::max(head.first_expiry_ms + expiry_delay_ms, head.settings.expiry_held_until_ms);
 }
 
 Status Keyspace::tidy(bool sweeps) {

@@ -48,7 +48,9 @@ class Keyspace {
   Result<Key> open(uint32_t database, BytesView name);
   /// The same for one type, which a key that does not exist gets. Errors also: invalid_argument (WRONGTYPE).
   Result<Key> open(uint32_t database, BytesView name, Type type);
-  bool has_passed(uint64_t expiry_ms) const { return expiry_ms != 0 && expiry_ms < now_ms; }
+  /// The time with which expiries are compared: 0 while the group follows a server, which decides what has expired.
+  uint64_t expiry_clock_ms() const { return now_ms < head.settings.expiry_held_until_ms ? 0 : now_ms; }
+  bool has_passed(uint64_t expiry_ms) const { return expiry_ms != 0 && expiry_ms < expiry_clock_ms(); }
   Status check_readable(uint32_t database) const;
   Status check_writable(uint32_t database) const;
 

@@ -32,6 +32,10 @@ struct Settings {
   uint32_t events = 0;
   /// A node has clients with CLIENT TRACKING.
   bool is_tracked = false;
+  /// While the group follows another server (commands/follow.h): who sends the writes, and the last applied one.
+  uint64_t follower = 0, followed_write = 0;
+  /// No key expires before this time, which the follower keeps extending.
+  uint64_t expiry_held_until_ms = 0;
 
   bool operator==(const Settings&) const = default;
   bool notes_changes() const { return events != 0 || is_tracked; }
