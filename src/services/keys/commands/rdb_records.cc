@@ -15,6 +15,9 @@ Status RdbRecords::write_some(size_t bytes_wanted, Bytes& out) {
   while (!is_done() && out.size() < bytes_wanted) {
     if (!listed_.empty()) {
       TRY_STATUS(write_first(bytes_wanted, out));
+    } else if (unlisted_from_ && only_names) {
+      unlisted_from_.reset();
+      if (head_.databases[database_].keys > 0) listed_.assign(only_names->begin(), only_names->end());
     } else if (unlisted_from_) {
       TRY_STATUS(list_some());
     } else {
@@ -47,6 +50,11 @@ Status RdbRecords::list_some() {
 Status RdbRecords::write_first(size_t bytes_wanted, Bytes& bytes) {
   Keyspace all(map_, head_, now_ms_);
   TRY(Key key, all.open(database_, listed_.front()));
+  if (!key.exists() && only_names) {
+    listed_.pop_front();
+    all.draft.budget.report_work();
+    return {};
+  }
   if (!key.exists()) return fail(ErrorCode::corrupt, "a key that was listed is missing");
   rdb::Output out(bytes);
   if (std::exchange(selected_, database_) != database_) {

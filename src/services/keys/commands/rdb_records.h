@@ -19,6 +19,9 @@ class RdbRecords {
   Status write_some(size_t bytes_wanted, Bytes& out);
   bool is_done() const { return database_ == databases; }
 
+  /// Set before the first call: only the keys with these names are written, of all databases.
+  std::optional<std::vector<Bytes>> only_names;
+
   // Of what was written so far.
 
   uint64_t keys = 0;

@@ -16,7 +16,9 @@ struct Snapshots::Open {
                *groups.set().machine(wanted.group())->stored_map()),
         records(of_service, groups.replica(wanted.group())->head(),
                 static_cast<uint64_t>(context.clock.wall_now().us / 1000), wanted.with_functions()),
-        asked_at(context.executor.now()) {}
+        asked_at(context.executor.now()) {
+    if (wanted.is_partial()) records.only_names.emplace(wanted.names().begin(), wanted.names().end());
+  }
 
   group::FrozenMap frozen;
   PrefixedMap of_service{frozen, Bytes(group_set::service_prefix)};
@@ -72,6 +74,7 @@ Task<Result<Bytes>> Snapshots::serve(RpcRequest request) {
   if (piece.id() == 0) {
     CO_TRY(const uint64_t id, co_await open(piece));
     piece.set_id(id);
+    piece.clear_names();
   }
   if (!open_.contains(piece.id())) co_return fail(ErrorCode::not_found, "the snapshot has ended; try again");
   const std::shared_ptr<Open> snapshot = open_.at(piece.id());
