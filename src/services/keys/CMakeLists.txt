@@ -12,9 +12,9 @@ add_custom_command(
 find_library(LZF_LIBRARY lzf REQUIRED)
 asterism_folder(keys DEPENDS command LIBRARIES OpenSSL::Crypto protobuf::libprotobuf-lite ${lua51_archive} ${LZF_LIBRARY}
                 APART json commands/json_key commands/json_reads commands/json_writes
-                COLD cli service simulation redis/routes zookeeper/routes zookeeper/words
-                     redis/acl_commands redis/activity_commands redis/all_nodes
-                     redis/large_calls redis/client_commands redis/config_commands
+                COLD cli service simulation upload redis/move_routes redis/routes zookeeper/routes zookeeper/words
+                     redis/acl_commands redis/activity_commands redis/all_nodes redis/client_commands
+                     redis/config_commands redis/large_calls
                      redis/info_commands redis/sentinel redis/sentinel_commands redis/snapshots redis/sync_commands)
 # Replicas on processors with and without fused multiplication must get the same distances.
 target_compile_options(asterism_keys PRIVATE -ffp-contract=off)

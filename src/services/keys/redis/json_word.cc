@@ -22,4 +22,16 @@ std::optional<Bytes> from_json_word(const boost::json::value& word) {
   return bytes;
 }
 
+boost::json::value to_json_reply(const resp::Value& reply) {
+  using enum resp::Value::Type;
+  if (reply.type == null) return nullptr;
+  if (reply.type == integer) return reply.number;
+  if (reply.type == status) return boost::json::object{{"status", to_utf8(reply.text)}};
+  if (reply.type == error) return boost::json::object{{"error", to_utf8(reply.text)}};
+  if (reply.type != array) return to_json_word(reply.text);
+  boost::json::array elements;
+  for (const resp::Value& element : reply.elements) elements.push_back(to_json_reply(element));
+  return elements;
+}
+
 }  // namespace asterism::keys

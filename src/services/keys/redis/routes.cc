@@ -8,6 +8,7 @@
 #include "front/service/json_router.h"
 #include "services/keys/redis/command_batch.h"
 #include "services/keys/redis/json_word.h"
+#include "services/keys/redis/move_routes.h"
 
 namespace asterism::keys {
 
@@ -37,18 +38,6 @@ Result<std::vector<CommandBatch::Words>> commands_in(const JsonCall& call) {
   return commands;
 }
 
-json::value reply_json(const resp::Value& reply) {
-  using enum resp::Value::Type;
-  if (reply.type == null) return nullptr;
-  if (reply.type == integer) return reply.number;
-  if (reply.type == status) return json::object{{"status", to_utf8(reply.text)}};
-  if (reply.type == error) return json::object{{"error", to_utf8(reply.text)}};
-  if (reply.type != array) return to_json_word(reply.text);
-  json::array elements;
-  for (const resp::Value& element : reply.elements) elements.push_back(reply_json(element));
-  return elements;
-}
-
 Task<Result<json::object>> run_route(Server& server, JsonCall& call) {
   const uint64_t database = call.number("database");
   if (database >= databases) co_return fail(ErrorCode::invalid_argument, "databases are 0 to {}", databases - 1);
@@ -57,7 +46,7 @@ Task<Result<json::object>> run_route(Server& server, JsonCall& call) {
   CO_TRY(const std::vector<CommandBatch::Words> commands, commands_in(call));
   CommandBatch batch(server, call.sender, call.request.from, static_cast<uint32_t>(database), call.flag("cluster"));
   json::array replies;
-  for (const resp::Value& reply : co_await batch.run(commands)) replies.push_back(reply_json(reply));
+  for (const resp::Value& reply : co_await batch.run(commands)) replies.push_back(to_json_reply(reply));
   json::object answer{{"database", batch.database()}};
   answer["replies"] = std::move(replies);
   co_return answer;
@@ -153,6 +142,19 @@ Task<Result<json::object>> overview_route(Server& server, JsonCall& call) {
   co_return answer;
 }
 
+Status add_names(const JsonCall& call, proto::SnapshotPiece& piece) {
+  const json::value* names = call.body.if_contains("names");
+  if (names == nullptr) return {};
+  if (!names->is_array()) return fail(ErrorCode::invalid_argument, "names is an array of words");
+  piece.set_is_partial(true);
+  for (const json::value& word : names->get_array()) {
+    std::optional<Bytes> name = from_json_word(word);
+    if (!name) return fail(ErrorCode::invalid_argument, "names is an array of words");
+    piece.add_names(std::move(*name));
+  }
+  return {};
+}
+
 Task<Result<json::object>> snapshot_route(Server& server, JsonCall& call) {
   const bool names_group = call.body.contains("group");
   if (call.number("group") > slot_groups) co_return fail(ErrorCode::invalid_argument, "there is no such group");
@@ -172,6 +174,7 @@ Task<Result<json::object>> snapshot_route(Server& server, JsonCall& call) {
   piece.set_with_functions(call.flag("with_functions"));
   piece.set_node(static_cast<uint32_t>(call.number("node")));
   piece.set_id(call.number("id"));
+  CO_TRY_STATUS(add_names(call, piece));
   CO_TRY(piece, co_await server.snapshots.next(std::move(piece)));
   json::object answer{
       {"keys", piece.keys()}, {"version", piece.version()}, {"has_json", piece.has_json()}, {"node", piece.node()}};
@@ -188,13 +191,17 @@ std::vector<ServiceRoute> redis_routes(Server& server) {
   const JsonRouter router(server.context.http_guard);
   return {router.route({.path = "/keys/run", .members = {{"commands"}, {"database", number}, {"cluster", flag}}},
                        Handler([&server](JsonCall& call) { return run_route(server, call); })),
-          router.route(
-              {.path = "/keys/snapshot",
-               .members =
-                   {{"cluster", flag}, {"group", number}, {"with_functions", flag}, {"node", number}, {"id", number}}},
-              Handler([&server](JsonCall& call) { return snapshot_route(server, call); })),
+          router.route({.path = "/keys/snapshot",
+                        .members = {{"cluster", flag},
+                                    {"group", number},
+                                    {"with_functions", flag},
+                                    {"names"},
+                                    {"node", number},
+                                    {"id", number}}},
+                       Handler([&server](JsonCall& call) { return snapshot_route(server, call); })),
           router.route({.path = "/keys/overview"},
-                       Handler([&server](JsonCall& call) { return overview_route(server, call); }))};
+                       Handler([&server](JsonCall& call) { return overview_route(server, call); })),
+          follow_route(server), changes_route(server)};
 }
 
 }  // namespace asterism::keys

@@ -11,7 +11,9 @@
 //
 // POST /keys/snapshot {"cluster": false} answers {"groups": […]}, those that exist. With {"group", "with_functions"} it
 // answers {"records": the first of an RDB file in base64, "keys", "version", "node", "id"}. The same with that node and
-// id answers with the next records, until there is no id.
+// id answers with the next records, until there is no id. With "names": [words] the snapshot has only those keys.
+//
+// move_routes.h has two more.
 #pragma once
 
 #include "services/keys/redis/server.h"

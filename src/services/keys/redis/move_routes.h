@@ -1,0 +1,19 @@
+// The routes by which the command line follows another server, and keeps one up to date. A request may be sent again,
+// to any node. Both need cache_feature_level. The server must outlive them.
+#pragma once
+
+#include "services/keys/redis/server.h"
+
+namespace asterism::keys {
+
+/// POST /keys/follow {"cluster"} with an upload (../upload.h) of a proto::Follow. Each write goes to its group. A
+/// message that begins, ends or has no writes goes to all groups of the keyspace. Answers {} when all is applied.
+ServiceRoute follow_route(Server& server);
+
+/// POST /keys/changes {"cluster", "holder": a random number} subscribes to the names of changed keys, and answers
+/// {"groups": [{group, after}]}. With "after": [those numbers] it renews the subscription, which lasts
+/// Machine::holder_lease, and each group may also have `names` (sized, in base64), `all` (any key may have changed),
+/// and `more` (changes from before the request remain). 404: changes are lost.
+ServiceRoute changes_route(Server& server);
+
+}  // namespace asterism::keys
