@@ -49,7 +49,6 @@ Task<Status> ZnodeBackup::save(std::string, BackupWriter& out) {
   co_return frozen.status();
 }
 
-/// Whether there are only the built-in znodes.
 Task<Result<bool>> ZnodeBackup::is_empty() {
   CO_TRY(const bool exists, co_await server_.group.exists(step_deadline()));
   if (!exists) co_return true;

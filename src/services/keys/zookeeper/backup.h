@@ -18,11 +18,15 @@ class ZnodeBackup final : public ServiceBackup {
   Task<Status> restore(RestoreOrder order, BackupReader& in) override;
   Task<Status> wake(std::string name, RestoreEnd end) override;
 
+  // An import takes these steps too.
+
+  /// Whether there are only the built-in znodes.
+  Task<Result<bool>> is_empty();
+  Task<Status> delete_all();
+
  private:
   Instant step_deadline() const;
-  Task<Result<bool>> is_empty();
   Task<Status> sweep(bool deletes_leaves);
-  Task<Status> delete_all();
   Task<Status> put_all(BackupReader& in);
 
   Server& server_;

@@ -63,7 +63,7 @@ Task<Result<SessionClient::Reply>> SessionClient::exchange(Request request) {
       if (in.take<WatchEvent>().path == watched_) watched_.clear();
       continue;
     }
-    ASSERT(header.xid == request.xid);
+    if (header.xid != request.xid) co_return fail(ErrorCode::corrupt, "the server has answered another request");
     if (header.code == Code::session_expired || header.code == Code::session_moved)
       co_return fail(ErrorCode::closed, "the connection has lost its session");
     seen_zxid_ = std::max(seen_zxid_, header.zxid);

@@ -1,4 +1,4 @@
-// A client of ZooKeeper's protocol for the simulator: one session, and one request at a time.
+// A client of ZooKeeper's protocol for the simulator and for imports: one session, and one request at a time.
 #pragma once
 
 #include "front/clients/client_input.h"
@@ -26,6 +26,8 @@ class SessionClient {
   void abandon();
 
   int64_t session() const { return session_; }
+  /// The highest that a reply has carried.
+  int64_t seen_zxid() const { return seen_zxid_; }
   /// Whether the latest getData that set a watch has had no event yet.
   bool is_watching() const { return !watched_.empty(); }
 

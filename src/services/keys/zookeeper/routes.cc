@@ -5,6 +5,8 @@
 #include "engine/base/base64.h"
 #include "engine/base/utf8.h"
 #include "front/service/json_router.h"
+#include "services/keys/upload.h"
+#include "services/keys/zookeeper/backup.h"
 #include "services/keys/zookeeper/login.h"
 #include "services/keys/zookeeper/path.h"
 #include "services/keys/zookeeper/service.h"
@@ -17,6 +19,7 @@ namespace json = boost::json;
 
 constexpr Duration route_limit = 10s;
 constexpr uint64_t listed_children_max = 1000;
+constexpr size_t imported_bytes_max = 2 << 20;
 
 /// In hexadecimal, as zkCli shows them. A script's numbers cannot hold 64 bits.
 std::string hex_number(int64_t number) { return fmt::format("0x{:x}", number); }
@@ -110,16 +113,57 @@ Task<Result<json::object>> show_znode(Server& server, JsonCall& call) {
   co_return shown;
 }
 
+/// Whether the tree has this znode from an earlier copy of the same upload, and not from a client.
+Task<Result<bool>> is_imported(Server& server, const proto::WholeZnode& saved) {
+  proto::Question question;
+  question.mutable_browse()->set_path(saved.path());
+  add_identity(*question.mutable_browse()->mutable_identities(), "super", "");
+  const Result<proto::Answer> answer = co_await server.group.ask(question, server.context.executor.now() + route_limit);
+  if (!answer && answer.error().code == ErrorCode::not_found) co_return false;
+  CO_TRY_STATUS(answer);
+  const proto::Znode& found = answer->browsed().znode();
+  co_return found.created_zxid() == saved.znode().created_zxid() && found.created_ms() == saved.znode().created_ms();
+}
+
+Task<Status> add_znodes(Server& server, BytesView message) {
+  proto::Command command;
+  CO_TRY(*command.mutable_restore(), parse_record<proto::Command::Restore>(message));
+  const Result<proto::Outcome> added =
+      co_await server.group.propose(command, server.context.executor.now() + route_limit);
+  if (added) co_return Status();
+  if (added.error().code != ErrorCode::already_exists) co_return fail(added.error());
+  CO_TRY(const bool is_repeated, co_await is_imported(server, *command.restore().znodes().rbegin()));
+  co_return is_repeated ? Status() : fail(added.error());
+}
+
+Task<Result<json::object>> import_znodes(Server& server, Upload& upload, JsonCall& call) {
+  if (call.body.contains("part")) {
+    CO_TRY(const std::optional<Bytes> message, upload.add(call));
+    if (message) CO_TRY_STATUS(co_await add_znodes(server, *message));
+    co_return json::object();
+  }
+  server.context.audit.change(role_name(call.sender), call.request.from,
+                              call.flag("clear") ? "DELETE ALL ZNODES" : "IMPORT ZNODES", Status());
+  ZnodeBackup tree(server);
+  if (call.flag("clear")) CO_TRY_STATUS(co_await tree.delete_all());
+  CO_TRY(const bool is_empty, co_await tree.is_empty());
+  co_return json::object{{"empty", is_empty}};
+}
+
 }  // namespace
 
 std::vector<ServiceRoute> znode_routes(Server& server) {
   using enum JsonMember::Type;
   using Handler = JsonRouter::HandlerOf<json::object>;
   const JsonRouter router(server.context.http_guard);
+  const auto upload = std::make_shared<Upload>(server.context.executor, imported_bytes_max);
   return {router.route({.path = "/keys/znodes/list", .members = {{"path", text}, {"after", text}, {"most", number}}},
                        Handler([&server](JsonCall& call) { return list_znodes(server, call); })),
           router.route({.path = "/keys/znodes/show", .members = {{"path", text}}},
-                       Handler([&server](JsonCall& call) { return show_znode(server, call); }))};
+                       Handler([&server](JsonCall& call) { return show_znode(server, call); })),
+          router.route(
+              {.path = "/keys/znodes/import", .members = Upload::members_and({{"clear", flag}}), .superuser = true},
+              Handler([&server, upload](JsonCall& call) { return import_znodes(server, *upload, call); }))};
 }
 
 }  // namespace asterism::keys::zookeeper
