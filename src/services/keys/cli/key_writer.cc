@@ -61,6 +61,7 @@ Status KeyWriter::add_library(BytesView code) {
   if (options_.replaces) load.insert(load.begin() + 2, "REPLACE");
   const std::string what = "the library " + printable(code.substr(0, std::min(code.find('\n'), key_bytes_shown)));
   if (KeysClient::cost_of(load) > KeysClient::cost_max) return leave_out(what + ": load it with a Redis client");
+  if (options_.only_checks) return {};
   TRY(const boost::json::array replies, await_replies(client_.run({std::move(load)})));
   const std::optional<std::string> error = error_of_reply(replies[0]);
   // One that exists is kept, as a key is.
@@ -82,7 +83,7 @@ Status KeyWriter::leave_out(const std::string& what) {
 
 Status KeyWriter::begin(const rdb::Key& key) {
   if (!next_item() || !is_wanted(key)) return {};
-  if (key.expires_ms && *key.expires_ms <= core_.clock().wall_now().us / 1000) {
+  if (!options_.keeps_expired && key.expires_ms && *key.expires_ms <= core_.clock().wall_now().us / 1000) {
     ++counts_.expired;
     return {};
   }
@@ -209,6 +210,10 @@ Status KeyWriter::finish(Finished finished) {
 
 Status KeyWriter::flush() {
   cost_ = 0;
+  if (options_.only_checks) {
+    building_.clear();
+    finished_.clear();
+  }
   TRY_STATUS(send_building());
   TRY_STATUS(send_finished());
   // send_finished() has queued the deletion of the drafts that were not needed.

@@ -12,6 +12,10 @@ class KeyWriter final : public rdb::Sink {
  public:
   struct Options {
     bool replaces = false;
+    /// Sends nothing, and only reports what it would leave out.
+    bool only_checks = false;
+    /// Keys whose time has passed are written too, for a source that is followed and may still extend their time.
+    bool keeps_expired = false;
     std::optional<uint64_t> only_database{};
     /// Makes the draft names differ from those of other imports.
     std::string token{};
