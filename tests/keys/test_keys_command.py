@@ -309,6 +309,11 @@ def test_a_role_has_only_its_rights(tmp_path):
         assert "NOPERM" in keys(locked, *as_ada, "GET", "secret", code=1)
         assert "NOPERM" in keys(locked, *as_ada, "--cluster", "SET", "secret", 2, code=1)
         assert json.loads(keys(locked, "status", *as_ada, "--json"))["databases"] == []
+        assert "only a superuser" in keys(locked, "import", *as_ada, "zookeeper://127.0.0.1:1", code=1)
+        for action in "follow", "changes":
+            refused = requests.post(f"http://{node['address']}:{node['http']}/keys/{action}", json={},
+                                    auth=("ada", "a long enough password"), timeout=60)
+            assert "NOPERM" in refused.json()["error"]
 
 
 def test_status_shows_replicas_that_do_not_answer_and_lost_majorities(cluster):

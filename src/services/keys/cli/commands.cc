@@ -62,6 +62,48 @@ void add_keyspace_options(CLI::App& command, KeysOptions& options) {
       ->excludes(cluster);
 }
 
+void add_import_options(CLI::App& command, KeysOptions& options) {
+  command.add_option("source", options.source, "FILE.rdb, or redis:// or zookeeper:// and [user:password@]host[:port]")
+      ->required();
+  command.add_flag("--follow", options.follow, "Apply the later writes of the Redis too, until Ctrl-C");
+  command.add_flag("--replace", options.replace, "Overwrite keys that exist");
+  command.add_flag("--flush", options.flush, "Delete all keys and functions, or all znodes, of the target first");
+  command
+      .add_option("--unusable", options.unusable,
+                  "If something cannot be imported (skip; refuse with --follow and for ZooKeeper)")
+      ->check(CLI::IsMember({"skip", "refuse"}));
+  command.add_flag("-c,--cluster", options.cluster, "Into the sharded keyspace of Redis Cluster");
+  command.add_option("-n,--db", options.database, "Only this database of the source (all)");
+}
+
+void add_export_options(CLI::App& command, KeysOptions& options) {
+  CLI::Option* target =
+      command.add_option("target", options.file, "A new file, or redis://[user:password@]host[:port]");
+  CLI::Option* cluster =
+      command.add_flag("-c,--cluster", options.cluster, "From the sharded keyspace of Redis Cluster");
+  command.add_flag("--into-cluster", options.into_cluster, "The target is this cluster's sharded keyspace")
+      ->excludes(target)
+      ->excludes(cluster);
+  command.add_flag("--follow", options.follow, "Keep the target up to date, until Ctrl-C");
+  command.add_flag("--flush", options.flush, "Delete all keys and functions of the target first");
+  command.add_option("-n,--db", options.database, "Only this database, unless the target is a file (all)")
+      ->excludes(cluster);
+}
+
+Status choose_import(const KeysOptions& options, RealCore& core, KeysClient& client) {
+  if (options.follow && !options.source.starts_with("redis://"))
+    return fail(ErrorCode::invalid_argument, "--follow needs a source that begins with redis://");
+  return (options.source.starts_with("zookeeper://") ? import_znodes : import_keys)(options, core, client);
+}
+
+Status choose_export(const KeysOptions& options, RealCore& core, KeysClient& client) {
+  if (options.into_cluster || options.file.contains("://")) return export_to_server(options, core, client);
+  if (options.file.empty()) return fail(ErrorCode::invalid_argument, "name a file, a redis:// URL, or --into-cluster");
+  if (options.follow || options.flush || options.database)
+    return fail(ErrorCode::invalid_argument, "--follow, --flush and --db are not for an export to a file");
+  return export_keys(options, core, client);
+}
+
 }  // namespace
 
 void add_keys_commands(CLI::App& app, Chosen& chosen, DemoParts& demo) {
@@ -95,18 +137,16 @@ void add_keys_commands(CLI::App& app, Chosen& chosen, DemoParts& demo) {
   add("status", "Print the databases, and each group's slots, primary and replicas", "  asterism keys status",
       show_keys_status);
 
-  CLI::App* import =
-      add("import", "Copy the keys of an RDB file or of a running Redis",
-          "  asterism keys import dump.rdb\n  asterism keys import redis://old-host:6379 --cluster", import_keys);
-  import->add_option("source", options->source, "FILE.rdb, or redis://[user:password@]host[:port]")->required();
-  import->add_flag("--replace", options->replace, "Overwrite keys that exist");
-  import->add_flag("-c,--cluster", options->cluster, "Into the sharded keyspace of Redis Cluster");
-  import->add_option("-n,--db", options->database, "Only this database of the source (all)");
-
-  CLI::App* out = add("export", "Write all keys and functions to an RDB file, which Redis loads",
-                      "  asterism keys export dump.rdb\n  asterism keys export slots.rdb --cluster", export_keys);
-  out->add_option("file", options->file, "The new file")->required();
-  out->add_flag("-c,--cluster", options->cluster, "The sharded keyspace of Redis Cluster");
+  add_import_options(*add("import", "Copy the keys of an RDB file or of a running Redis, or a ZooKeeper's znodes",
+                          "  asterism keys import dump.rdb\n  asterism keys import redis://old-host:6379 --follow\n"
+                          "  asterism keys import zookeeper://old-host:2181",
+                          choose_import),
+                     *options);
+  add_export_options(*add("export", "Write all keys and functions to an RDB file, or to a running Redis",
+                          "  asterism keys export dump.rdb\n  asterism keys export redis://new-host:6379 --follow\n"
+                          "  asterism keys export --into-cluster --follow",
+                          choose_export),
+                     *options);
 
   // This comes last, or the subcommands would also accept unknown words.
   choose_redis_command(*all, chosen, options);

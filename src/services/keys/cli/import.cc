@@ -2,21 +2,20 @@
 #include <boost/json.hpp>
 
 #include "engine/runtime/real/file_kind.h"
-#include "engine/runtime/real/process.h"
-#include "engine/runtime/real/system_file.h"
 #include "engine/runtime/real/terminal.h"
 #include "front/command/output.h"
-#include "front/command/progress_bar.h"
 #include "front/command/run_task.h"
 #include "services/keys/cli/key_writer.h"
-#include "services/keys/cli/keys_options.h"
-#include "services/keys/cli/redis_snapshot.h"
+#include "services/keys/cli/left_out.h"
+#include "services/keys/cli/redis_follower.h"
 
 namespace asterism {
 
 namespace {
 
-constexpr size_t rdb_read_bytes = 256 << 10, left_out_named_max = 100, import_attempts_max = 5;
+constexpr size_t rdb_read_bytes = 256 << 10, import_attempts_max = 5;
+/// For which the core runs between two reads of the file, so that a followed Redis is served.
+constexpr Duration import_turn = 200us;
 
 class KeysImport {
  public:
@@ -24,99 +23,119 @@ class KeysImport {
       : options_(options),
         core_(core),
         client_(client),
+        name_(options.source),
         bar_(!options.json),
-        writer_(core, client,
-                {.replaces = options.replace,
-                 .only_database = options.database,
-                 .token = fmt::format("{:x}", core.random().next()),
-                 .report = [this](const std::string& what) { note_left_out(what); }}) {}
+        left_out_(options.json),
+        writer_(core, client, writer_options()) {}
 
   Status from_file() {
-    const std::string& path = options_.source;
-    TRY(const Descriptor file, open_file(path, OpenMode::read));
+    TRY(const Descriptor file, open_file(name_, OpenMode::read));
+    if (leads_to_regular_file(name_)) return import_once(file);
     // A pipe can be read only once.
-    if (!leads_to_regular_file(path))
-      return conclude(write([&] { return read_descriptor(file.get(), rdb_read_bytes); }, 0));
-    TRY(const uint64_t size, size_of_file(file.get(), path));
-    const rdb::Source source = [&] { return read_file_at(file.get(), bytes_read_, rdb_read_bytes, path); };
-    rdb::DiscardingSink nowhere;
-    if (const Status checked = rdb::read(with_progress(source, size, "checked"), nowhere); !checked)
-      return fail(checked.error().code, "{}: {}. Nothing was imported", path, checked.error().message);
-    return write_with_retries([&] { return write(source, size); }, true);
+    TRY(Spool copy, Spool::create(core_.random()));
+    while (true) {
+      TRY(Bytes bytes, read_descriptor(file.get(), rdb_read_bytes));
+      if (bytes.empty()) return import_once(copy.file());
+      TRY_STATUS(copy.append(std::move(bytes)));
+      show(copy.size(), 0, "received");
+    }
   }
 
   Status from_redis() {
-    TRY(RedisUrl url, RedisUrl::parse(options_.source));
-    if (url.password.empty()) url.password = environment("REDISCLI_AUTH").value_or("");
-    std::optional<RedisSnapshot> snapshot;
-    const auto open = [&] {
-      print_error(fmt::format("waiting for a snapshot from {}", url.address.to_string()));
-      return snapshot.emplace(core_).open(url);
-    };
-    TRY_STATUS(open());
-    const auto attempt = [&]() -> Status {
-      if (!snapshot) TRY_STATUS(open());
-      const Status done = write([&] { return snapshot->next(); }, snapshot->size());
-      snapshot.reset();
-      return done;
-    };
-    return write_with_retries(attempt, false);
+    TRY(const ServerUrl url, ServerUrl::of_redis(options_.source));
+    name_ = "the snapshot";
+    if (options_.follow && !options_.flush) TRY_STATUS(*run_task(core_, client_.check_empty()));
+    print_error(fmt::format("waiting for a snapshot from {}", url.address.to_string()));
+    RedisReplica replica(core_, url);
+    const auto progress = [this](uint64_t received, uint64_t size) { show(received, size, "received"); };
+    TRY(Spool snapshot, *run_task(core_, replica.fetch_snapshot(options_.follow, progress)));
+    if (!options_.follow) return import_once(snapshot.file());
+    TRY_STATUS(prepare(snapshot.file()));
+    TRY_STATUS(RedisFollower(options_, core_, client_, replica).run([&] {
+      // Its room on the disk is freed when it is loaded.
+      const Spool loaded = std::move(snapshot);
+      return write_with_retries(loaded.file());
+    }));
+    return check_left_out();
   }
 
  private:
-  /// Calls `attempt` again if the node that took the keys has failed and another one answers.
-  Status write_with_retries(const std::function<Status()>& attempt, bool is_same_source) {
-    Status done = attempt();
+  KeyWriter::Options writer_options() {
+    return {.replaces = options_.replace || options_.follow,
+            .keeps_expired = options_.follow,
+            .only_database = options_.database,
+            .token = fmt::format("{:x}", core_.random().next()),
+            .report = [this](const std::string& what) {
+              bar_.clear();
+              left_out_.name(what);
+            }};
+  }
+
+  Status import_once(const Descriptor& file) {
+    TRY_STATUS(prepare(file));
+    if (const Status written = write_with_retries(file); !written)
+      return fail(written.error().code, "{}\nEach imported key is whole. Run it again to go on",
+                  written.error().message);
+    return check_left_out();
+  }
+
+  /// Checks the whole file, and names what cannot be imported. Only then does it change the target.
+  Status prepare(const Descriptor& file) {
+    KeyWriter::Options checking = writer_options();
+    checking.only_checks = true;
+    KeyWriter checker(core_, client_, std::move(checking));
+    if (const Status checked = read(file, checker, "checked"); !checked)
+      return fail(checked.error().code, "{}: {}. Nothing was imported", name_, checked.error().message);
+    const uint64_t unusable = checker.counts().left_out;
+    const bool refuses = options_.unusable.empty() ? options_.follow : options_.unusable == "refuse";
+    if (refuses && unusable > 0) {
+      if (options_.json) print_summary({.left_out = unusable});
+      return left_out_.check(unusable, "cannot be imported, so nothing was (--unusable skip imports the rest)");
+    }
+    return options_.flush ? *run_task(core_, client_.delete_all()) : Status();
+  }
+
+  /// Reads the file again if the node that took the keys has failed and another one answers.
+  Status write_with_retries(const Descriptor& file) {
+    Status done = read(file, writer_, "read");
     for (size_t attempts = 1; !done && writer_.has_lost_node() && attempts < import_attempts_max; ++attempts) {
       // A cluster that is down altogether ends the import with the counts that it has reached.
       if (!*run_task(core_, client_.overview())) break;
       print_error(fmt::format("a node has failed ({}); the import goes on", done.error().message));
-      done = writer_.rewind(is_same_source);
-      if (done) done = attempt();
+      done = writer_.rewind(true);
+      if (done) done = read(file, writer_, "read");
     }
-    return conclude(done);
+    if (!done)
+      return fail(done.error().code, "the import has stopped after {}: {}",
+                  plural(with_commas(writer_.counts().imported), "key"), done.error().message);
+    print_summary(writer_.counts());
+    return {};
   }
 
-  /// `size` is 0 if it is not known.
-  rdb::Source with_progress(rdb::Source source, uint64_t size, const char* verb) {
-    bytes_read_ = 0;
-    return [this, source = std::move(source), size, verb]() -> Result<Bytes> {
-      const uint64_t keys = writer_.counts().imported;
-      bar_.show(size > 0 ? static_cast<double>(bytes_read_) / static_cast<double>(size) : -1,
-                fmt::format("{} {}, {} imported", byte_words(bytes_read_), verb, plural(with_commas(keys), "key")));
-      TRY(Bytes bytes, source());
-      bytes_read_ += bytes.size();
+  Status read(const Descriptor& file, KeyWriter& writer, const char* verb) {
+    TRY(const uint64_t size, size_of_file(file.get(), name_));
+    uint64_t offset = 0;
+    const auto next_bytes = [&]() -> Result<Bytes> {
+      show(offset, size, verb);
+      if (options_.follow) core_.run_until([] { return false; }, import_turn);
+      TRY(Bytes bytes, read_file_at(file.get(), offset, rdb_read_bytes, name_));
+      offset += bytes.size();
       return bytes;
     };
-  }
-
-  void note_left_out(const std::string& what) {
-    if (left_out_.size() == left_out_named_max) return;
-    // After a node has failed, some keys are read twice.
-    if (std::ranges::count(left_out_, boost::json::value(printable(what))) > 0) return;
-    left_out_.emplace_back(printable(what));
-    bar_.clear();
-    if (!options_.json) print_error("left out: " + what);
-  }
-
-  Status write(rdb::Source source, uint64_t size) {
-    Status done = rdb::read(with_progress(std::move(source), size, "read"), writer_);
-    if (done) done = writer_.flush();
+    Status done = rdb::read(next_bytes, writer);
+    if (done) done = writer.flush();
     bar_.clear();
     return done;
   }
 
-  Status conclude(const Status& done) const {
-    const KeyWriter::Counts& counts = writer_.counts();
-    if (!done)
-      return fail(done.error().code,
-                  "the import has stopped after {}: {}\nEach imported key is whole. Run it again to go on",
-                  plural(with_commas(counts.imported), "key"), done.error().message);
-    print_summary(counts);
-    if (counts.left_out == 0) return {};
-    return fail(ErrorCode::unsupported, "{} could not be imported{}", plural(with_commas(counts.left_out), "item"),
-                counts.left_out > left_out_.size() ? fmt::format("; the first {} are named", left_out_.size()) : "");
+  /// `size` is 0 if it is not known.
+  void show(uint64_t bytes, uint64_t size, const char* verb) {
+    bar_.show(size > 0 ? static_cast<double>(bytes) / static_cast<double>(size) : -1,
+              fmt::format("{} {}, {} imported", byte_words(bytes), verb,
+                          plural(with_commas(writer_.counts().imported), "key")));
   }
+
+  Status check_left_out() const { return left_out_.check(writer_.counts().left_out, "could not be imported"); }
 
   void print_summary(const KeyWriter::Counts& counts) const {
     if (options_.json)
@@ -125,7 +144,7 @@ class KeysImport {
                                                                    {"expired", counts.expired},
                                                                    {"dropped_pending", counts.dropped_pending},
                                                                    {"left_out", counts.left_out},
-                                                                   {"reasons", left_out_}}));
+                                                                   {"reasons", left_out_.reasons()}}));
     print_line(plural(with_commas(counts.imported), "key") + " imported");
     if (counts.existing > 0)
       print_line(with_commas(counts.existing) + " existed already and were kept; --replace overwrites them");
@@ -138,10 +157,10 @@ class KeysImport {
   const KeysOptions& options_;
   RealCore& core_;
   KeysClient& client_;
+  std::string name_;  // of the RDB file, for errors
   ProgressBar bar_;
+  LeftOut left_out_;
   KeyWriter writer_;
-  boost::json::array left_out_;
-  uint64_t bytes_read_ = 0;
 };
 
 }  // namespace

@@ -39,7 +39,7 @@ std::vector<uint32_t> find_tags_of_slots() {
 
 }  // namespace
 
-KeyWriter::KeyWriter(RealCore& core, KeysClient& client, Options options)
+KeyWriter::KeyWriter(RealCore& core, KeysTarget& client, Options options)
     : core_(core), client_(client), options_(std::move(options)), tag_of_slot_(find_tags_of_slots()) {}
 
 bool KeyWriter::is_wanted(const rdb::Key& key) const {

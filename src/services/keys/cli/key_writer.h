@@ -29,7 +29,7 @@ class KeyWriter final : public rdb::Sink {
   };
 
   /// The core and the client must outlive it. The calls block, and run the core.
-  KeyWriter(RealCore& core, KeysClient& client, Options options);
+  KeyWriter(RealCore& core, KeysTarget& client, Options options);
 
   Status begin(const rdb::Key& key) override;
   Status add(rdb::Step step) override;
@@ -73,7 +73,7 @@ class KeyWriter final : public rdb::Sink {
   Status send_finished();
 
   RealCore& core_;
-  KeysClient& client_;
+  KeysTarget& client_;
   const Options options_;
   Counts counts_;
   std::vector<uint32_t> tag_of_slot_;  // a number whose text hashes to the slot

@@ -2,9 +2,13 @@
 
 #include <boost/json.hpp>
 
+#include "engine/base/base64.h"
 #include "front/command/ask_nodes.h"
+#include "services/keys/cli/followed_writes.h"
 #include "services/keys/commands/table.h"
 #include "services/keys/redis/json_word.h"
+#include "services/keys/resp/request.h"
+#include "services/keys/upload.h"
 
 namespace asterism {
 
@@ -12,6 +16,9 @@ namespace {
 
 /// Longer than a node takes to give up a batch.
 constexpr Duration keys_call_limit = 60s;
+/// Longer than a node waits for a majority.
+constexpr Duration upload_call_limit = 15s;
+constexpr size_t upload_attempts_max = 5;
 
 bool only_reads(const KeysCommand& words) {
   const keys::Command* command = keys::find_command(words[0]);
@@ -31,7 +38,7 @@ Result<KeysClient> KeysClient::open(RealCore& core, const std::string& data) {
       RouteClient::open(core, data,
                         {.absent = "the nodes serve no keys: see --services and --redis-port of asterism up",
                          .stopped = no_node_runs(data)}));
-  return KeysClient(std::move(routes));
+  return KeysClient(std::move(routes), core.random());
 }
 
 Task<Result<boost::json::array>> KeysClient::run(std::vector<KeysCommand> commands) {
@@ -51,11 +58,29 @@ Task<Result<boost::json::array>> KeysClient::run(std::vector<KeysCommand> comman
   co_return array_member(answer, "replies");
 }
 
-Task<Result<boost::json::array>> KeysClient::run_all(std::vector<KeysCommand> commands) {
-  CO_TRY(boost::json::array replies, co_await run(std::move(commands)));
-  for (const boost::json::value& reply : replies)
-    if (const auto error = error_of_reply(reply)) co_return fail(ErrorCode::invalid_argument, "{}", *error);
-  co_return replies;
+Task<Result<uint64_t>> KeysClient::count_keys() {
+  CO_TRY(const boost::json::object all, co_await overview());
+  uint64_t count = 0;
+  for (const boost::json::value& each : array_member(all, "groups")) {
+    const boost::json::object& group = each.as_object();
+    if (group.contains("first_slot") != is_cluster) continue;
+    if (group.contains("error")) co_return fail(ErrorCode::unavailable, "{}", text_member(group, "error"));
+    count += static_cast<uint64_t>(integer_member(group, "keys"));
+  }
+  co_return count;
+}
+
+Task<Status> KeysClient::delete_all() {
+  // Only this route reaches all shards with one request.
+  keys::proto::Follow message;
+  message.set_follower(random_id());
+  message.set_begins(true);
+  message.set_ends(true);
+  FollowedWrites writes({.is_cluster = is_cluster});
+  CO_TRY_STATUS(writes.add(keys::resp::pack({"FLUSHALL"})));
+  CO_TRY_STATUS(writes.add(keys::resp::pack({"FUNCTION", "FLUSH"})));
+  writes.move_to(message);
+  co_return co_await follow(message);
 }
 
 Task<Result<boost::json::object>> KeysClient::overview() {
@@ -68,9 +93,33 @@ Task<Result<boost::json::object>> KeysClient::snapshot(boost::json::object wante
       {.path = "/keys/snapshot", .body = std::move(wanted), .repeatable = begins, .limit = keys_call_limit});
 }
 
-std::optional<std::string> error_of_reply(const boost::json::value& reply) {
-  if (!reply.is_object() || !reply.get_object().contains("error")) return std::nullopt;
-  return text_member(reply.get_object(), "error");
+Task<Result<boost::json::object>> KeysClient::call_patiently(std::string path, boost::json::object body,
+                                                             Duration limit) {
+  return routes_.call(
+      {.path = std::move(path), .body = std::move(body), .repeatable = true, .limit = limit, .patience = patience});
+}
+
+Task<Status> KeysClient::send_parts(const std::string& path, boost::json::object body, BytesView message) {
+  body["upload"] = random_id();
+  body["size"] = message.size();
+  for (size_t at = 0; at < message.size(); at += keys::Upload::part_bytes_max) {
+    body["at"] = at;
+    body["part"] = to_base64(message.substr(at, keys::Upload::part_bytes_max));
+    CO_TRY_STATUS(co_await call_patiently(path, body, upload_call_limit));
+  }
+  co_return Status();
+}
+
+Task<Status> KeysClient::upload(std::string path, boost::json::object body, Bytes message) {
+  for (size_t attempt = 1;; ++attempt) {
+    const Status sent = co_await send_parts(path, body, message);
+    // After not_found, the node that had the first parts has failed.
+    if (sent || sent.error().code != ErrorCode::not_found || attempt == upload_attempts_max) co_return sent;
+  }
+}
+
+Task<Status> KeysClient::follow(const keys::proto::Follow& message) {
+  return upload("/keys/follow", {{"cluster", is_cluster}}, message.SerializeAsString());
 }
 
 }  // namespace asterism
