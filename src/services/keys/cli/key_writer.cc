@@ -107,7 +107,8 @@ Status KeyWriter::add(rdb::Step step) {
   if (step.command == "HSETEX") {
     has_expiring_field_ = true;
     // An expired field would not create the draft, which would then get no lifetime.
-    if (keys::resp::parse_integer(step.arguments[1]) <= core_.clock().wall_now().us / 1000) return {};
+    const bool has_expired = keys::resp::parse_integer(step.arguments[1]) <= core_.clock().wall_now().us / 1000;
+    if (has_expired && !options_.keeps_expired) return {};
   }
   const size_t cost = KeysClient::cost_of(step.arguments);
   const bool joins = step_ && step_->takes_members_of(step) && step_cost_ + cost <= step_cost_wanted;

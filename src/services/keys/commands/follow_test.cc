@@ -69,6 +69,16 @@ TEST_F(Following, HoldsExpiryUntilItEnds) {
   EXPECT_EQ(db.head.settings, Settings());
 }
 
+TEST_F(Following, HoldsTheExpiryOfFields) {
+  EXPECT_EQ(apply(entry_of({{1, {"HSET h a 1 b 2", "HPEXPIREAT h 5 FIELDS 2 a b"}}})), "1");
+  db.tidy();
+  EXPECT_EQ(db("HTTL h FIELDS 1 a"), "[0]");
+  proto::Follow last = entry_of({{2, {"HPERSIST h FIELDS 1 b"}}});
+  last.set_ends(true);
+  EXPECT_EQ(apply(last), "1");
+  EXPECT_EQ(db("HKEYS h"), "[b]");
+}
+
 TEST_F(Following, RefusesWritesAfterItsLeaseOrAnotherFollower) {
   EXPECT_EQ(apply(entry_of({{1, {"SET a 1 PXAT 5"}}})), "1");
   db.now_ms += lease_ms;

@@ -16,7 +16,7 @@ struct Changes {
 
   /// A time that has come removes the field. Returns the field's reply.
   Result<int64_t> expire(const Call& call, HashField& field, uint64_t time_ms) {
-    const bool is_due = time_ms <= call.keys.now_ms;
+    const bool is_due = time_ms <= call.keys.expiry_clock_ms();
     TRY_STATUS(is_due ? field.remove() : field.set_expiry(time_ms));
     (is_due ? has_deleted : has_expiry) = true;
     return is_due ? deleted : changed;
@@ -152,7 +152,7 @@ Status tell_expiries(Call& call, uint64_t unit_ms, uint64_t base_ms) {
   TRY(const Arguments names, take_only_fields(call));
   return answer_each(call, hash, names, [&](HashField& field, Changes&) {
     if (field.expiry_ms() == 0) return call.answer(field.value() ? no_expiry : no_field);
-    return call.answer_count((field.expiry_ms() - base_ms + unit_ms - 1) / unit_ms);
+    return call.answer_count((std::max(field.expiry_ms(), base_ms) - base_ms + unit_ms - 1) / unit_ms);
   });
 }
 

@@ -209,7 +209,7 @@ Status Key::find_field_expiries(Stored& stored) {
 Status Key::remove_expired_fields(uint64_t work) {
   const Budget& budget = keyspace_->draft.budget;
   const uint64_t work_end = budget.work() + work;
-  TRY(const uint64_t first_living, members.rank_of(field_by_time(keyspace_->now_ms, {})));
+  TRY(const uint64_t first_living, members.rank_of(field_by_time(keyspace_->expiry_clock_ms(), {})));
   expired_fields = first_living - field_count();
   while (expired_fields > 0) {
     TRY(const Tree::Item first, members.at(field_count()));
