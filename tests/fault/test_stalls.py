@@ -142,6 +142,7 @@ def test_values_replies_and_transactions_of_128_mib(watched):
     writer, reader = (keys.connect(watched, node) for node in range(2))
     assert writer.set("text", value) and reader.get("text") == value and reader.delete("text")
     assert writer.rpush("jobs", value) and reader.blpop("jobs") == (b"jobs", value)
+    assert writer.hset("hash", "field", value) and reader.hget("hash", "field") == value and reader.delete("hash")
     pages = {f"page:{i}": value[i * 100_000:(i + 1) * 100_000] for i in range(1350)}
     transaction = writer.pipeline()
     for name, page in pages.items():

@@ -174,6 +174,7 @@ def test_bad_input_and_limits_end_no_more_than_their_connection(cluster):
         connect(cluster).set("large", bytes(161 << 20))
     value = os.urandom(15 << 20)
     assert client.set("large", value) and client.get("large") == value
+    assert client.restore("large", 0, client.dump("large"), replace=True) and client.strlen("large") == len(value)
     with pytest.raises(redis.ResponseError, match="the reply would have more than 160 MiB"):
         client.mget(["large"] * 11)
     for words in (("PUBLISH", "news", value), ("SADD", "set", value), ("ECHO", value)):

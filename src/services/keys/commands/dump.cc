@@ -3,6 +3,7 @@
 #include "services/keys/commands/table.h"
 #include "services/keys/rdb/rdb_output.h"
 #include "services/keys/rdb/rdb_reader.h"
+#include "services/keys/resp/large_bytes.h"
 
 namespace asterism::keys::dumps {
 
@@ -10,6 +11,7 @@ namespace {
 
 /// Of one string of a payload, when it is decompressed.
 constexpr uint64_t restored_string_bytes_max = 32 << 20;
+constexpr uint64_t pages_of_a_slice = slice_bytes / Tree::page_bytes_max;
 constexpr size_t joined_arguments_max = 1000, joined_bytes_max = 1 << 20;
 
 Status dump(Call& call) {
@@ -19,10 +21,11 @@ Status dump(Call& call) {
   const uint16_t version = rdb_version_of(key);
   Bytes payload(1, static_cast<char>(rdb_type_of(key)));
   uint64_t written = 0;
-  TRY(const bool is_whole, write_rdb_value(std::move(key), written, reply_bytes_max, payload));
-  if (!is_whole)
-    return fail(ErrorCode::too_large, "the value has more than {} MiB; use asterism keys export",
-                reply_bytes_max >> 20);
+  const uint64_t bytes_max = call.budget().reply_limit();
+  // Growing by steps would copy so much at once that it holds the loop. Untouched room takes no memory.
+  if (key.length() > slice_bytes || key.members.pages_made() > pages_of_a_slice) payload.reserve(bytes_max);
+  TRY(const bool is_whole, write_rdb_value(std::move(key), written, bytes_max, payload));
+  if (!is_whole) return call.budget().expect_reply(UINT64_MAX);
   TRY_STATUS(call.budget().spend_on_bytes(payload.size()));
   rdb::seal_payload(payload, version);
   return call.answer_bulk(payload);

@@ -4,6 +4,7 @@
 #include "engine/base/work.h"
 #include "services/keys/commands/members.h"
 #include "services/keys/commands/table.h"
+#include "services/keys/resp/large_bytes.h"
 #include "services/keys/resp/number.h"
 
 namespace asterism::keys::hashes {
@@ -175,7 +176,8 @@ Status HashField::set(BytesView value) {
   if (!stored_ && expiry_ms_ != 0) TRY_STATUS(set_expiry(0));
   Bytes entry;
   ByteWriter(entry).varint(stored_ ? hashes::number_in(*stored_) : hash_.count++);
-  TRY_STATUS(hash_.members.put(key_, entry.append(value)));
+  append_in_slices(entry, value);
+  TRY_STATUS(hash_.members.put(key_, entry));
   return {};
 }
 

@@ -4,6 +4,7 @@
 
 #include "engine/base/ascii.h"
 #include "services/keys/limits.h"
+#include "services/keys/resp/large_bytes.h"
 #include "services/keys/resp/number.h"
 #include "services/keys/resp/reply.h"
 
@@ -97,7 +98,10 @@ std::optional<Bytes> take_usual_request(BytesView& in, size_t bytes_max) {
 
 Bytes pack(std::span<const BytesView> arguments) {
   Bytes packed;
-  for (const BytesView argument : arguments) ByteWriter(packed).sized(argument);
+  for (const BytesView argument : arguments) {
+    ByteWriter(packed).varint(argument.size());
+    append_in_slices(packed, argument);
+  }
   return packed;
 }
 
