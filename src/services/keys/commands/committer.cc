@@ -8,7 +8,7 @@
 
 namespace asterism::keys {
 
-constexpr size_t announced_at_once = 16, evicted_at_once = 4;
+constexpr size_t announced_at_once = 16, evicted_at_once = 4, invalidated_bytes_wanted = 16 << 10;
 
 Status Committer::store(Keyspace& keys) {
   if (keys.head.version == head_.version) return {};
@@ -32,6 +32,11 @@ Status Committer::announce(const Keyspace& committed) {
     TRY_STATUS(channels::invalidate(keys, {}));
     TRY_STATUS(store(keys));
   }
+  for (size_t i = 0; head_.settings.is_tracked && i < committed.changes.size(); ++i) {
+    ByteWriter(changed_names_).sized(committed.changes[i].name);
+    if (changed_names_.size() >= invalidated_bytes_wanted) TRY_STATUS(invalidate_changed(committed.now_ms));
+  }
+  if (head_.settings.events == 0) return {};
   for (std::span rest = committed.changes; !rest.empty();) {
     const std::span some = rest.first(std::min(rest.size(), announced_at_once));
     rest = rest.subspan(some.size());
@@ -44,6 +49,14 @@ Status Committer::announce(const Keyspace& committed) {
     TRY_STATUS(store(keys));
   }
   return {};
+}
+
+Status Committer::invalidate_changed(uint64_t now_ms) {
+  if (changed_names_.empty()) return {};
+  Keyspace keys(map_, head_, now_ms);
+  TRY_STATUS(channels::invalidate(keys, std::exchange(changed_names_, {})));
+  keys.draft.budget.report_work();
+  return store(keys);
 }
 
 Status Committer::commit_within_limit(Keyspace& keys) {

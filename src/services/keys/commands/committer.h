@@ -19,6 +19,8 @@ class Committer {
   Status commit_within_limit(Keyspace& keys);
   /// Evicts those that have not changed since they were chosen, until the group has eviction::low_bytes().
   Status evict(const proto::Victims& victims, uint64_t now_ms);
+  /// Tells the nodes that track keys of all that have changed since the last call. An entry of the log ends with it.
+  Status invalidate_changed(uint64_t now_ms);
 
   /// No part of the replicated state.
   KeyCounts counts;
@@ -34,6 +36,7 @@ class Committer {
   OrderedMap& map_;
   Head& head_;
   const std::function<void(BytesView)> notify_;
+  Bytes changed_names_;  // each is sized
 };
 
 }  // namespace asterism::keys

@@ -137,13 +137,11 @@ void name(const Command& command, Arguments arguments, Keyspace& keys) {
 }
 
 Status publish(Keyspace& keys, std::span<const KeyChange> changes) {
-  Bytes names;
   for (const KeyChange& change : changes) {
     if (!change.existed) TRY_STATUS(publish_one(keys, change, {'n', "new"}));
     for (const Event event : change.events) TRY_STATUS(publish_one(keys, change, event));
-    ByteWriter(names).sized(change.name);
   }
-  return keys.head.settings.is_tracked ? channels::invalidate(keys, names) : Status();
+  return {};
 }
 
 }  // namespace asterism::keys::events

@@ -1,4 +1,4 @@
-// Keyspace events and the invalidations of CLIENT TRACKING, both made of the changes that a Keyspace has noted. Pure.
+// Keyspace events, which are made of the changes that a Keyspace has noted. Pure.
 #pragma once
 
 #include "services/keys/commands/command.h"
@@ -8,7 +8,6 @@ namespace asterism::keys::events {
 
 /// Gives the changes that have no events yet those of the command that has made them.
 void name(const Command& command, Arguments arguments, Keyspace& keys);
-/// Publishes the events of these changes, and their names for the nodes that track keys.
 Status publish(Keyspace& keys, std::span<const KeyChange> changes);
 
 }  // namespace asterism::keys::events

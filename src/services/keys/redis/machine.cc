@@ -65,6 +65,9 @@ Status Machine::commit(Keyspace& keys) {
 }
 
 Status Machine::end_entry() {
+  const uint64_t version = head_.version;
+  TRY_STATUS(committer_.invalidate_changed(entry_ms()));
+  has_unsaved_head_ |= head_.version != version;
   const Settings& settings = head_.settings;
   if (settings.bytes_max != 0 && head_.stored_bytes > eviction::high_bytes(settings) &&
       eviction::evictable_keys(head_) > 0)
