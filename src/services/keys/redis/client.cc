@@ -12,6 +12,7 @@ namespace {
 constexpr size_t batch_bytes_wanted = 512 << 10, batch_requests_max = 1024;
 /// What a command of a transaction counts for beside its bytes. It bounds their number.
 constexpr size_t queued_overhead_bytes = 128;
+constexpr size_t held_replies_bytes_max = 16 << 10;
 constexpr Duration redirect_limit = 500ms;
 
 bool goes_through_log(const Command& command) { return command.has(flag::writes | flag::logged); }
@@ -300,7 +301,8 @@ Status Client::enqueue(const Command& command, Arguments arguments) {
   link.set_other_bytes(transaction->bytes);
   send("+QUEUED\r\n", 1, 0, active_at);
   transaction->requests.push_back(link.pop_first());
-  link.flush();
+  // Redisson takes the replies to an EXEC and to the commands that it has sent with it from one read.
+  if (link.requests().empty() || link.output().size() > held_replies_bytes_max) link.flush();
   return {};
 }
 
