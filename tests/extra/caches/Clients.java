@@ -93,6 +93,8 @@ public class Clients {
     System.in.read();
 
     expect(lettuce.incr("visits"), 2L);
+    // Redisson repeats this until it has found the new primary, but no transaction that it has begun at the old one.
+    redisson.getBucket("found").set("yes");
     runBatches(redisson, "after");
     String second = logIn(sessions, "ada", 600), brief = logIn(sessions, "ada", 2);
     expect(expired.poll(30, TimeUnit.SECONDS), brief);
