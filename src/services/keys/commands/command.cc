@@ -33,11 +33,12 @@ std::vector<BytesView> Command::keys_in(Arguments arguments) const {
     add(at + 1, at + (size - at - 1) / 2, 1);
     return found;
   }
-  // SORT stores at the last STORE, and its patterns may be any words.
+  // The last STORE counts, and SORT's patterns may be any words.
   int64_t target = size;
-  for (int64_t at = start; at + 1 < size; ++at) {
-    if (is(at, keys.behind)) target = at + 1;
-    if (is(at, keys.behind) || is(at, "by") || is(at, "get")) ++at;
+  for (int64_t at = -arity; at + 1 < size; ++at) {
+    const bool stores = is(at, keys.behind) || (name != "sort" && is(at, "storedist"));
+    if (stores) target = at + 1;
+    if (stores || is(at, "by") || is(at, "get")) ++at;
   }
   add(target, target, 1);
   return found;

@@ -258,6 +258,8 @@ constexpr uint32_t reading = flag::reads | flag::added, adding = flag::adds | fl
 
 }  // namespace
 
+constexpr KeyPlaces key_and_target{.first = 1, .last = 1, .step = 1, .behind = "store"};
+
 constexpr Command table[] = {
     {"geoadd", -5, adding, one_key, geoadd},
     {"geopos", -2, reading, one_key, tell_places<false>},
@@ -265,9 +267,9 @@ constexpr Command table[] = {
     {"geodist", -4, reading, one_key, geodist},
     {"geosearch", -7, reading, one_key, Search::run},
     {"geosearchstore", -8, adding, two_keys, Search::run},
-    {"georadius", -6, adding, one_key, Search::run},
+    {"georadius", -6, adding, key_and_target, Search::run},
     {"georadius_ro", -6, reading, one_key, Search::run},
-    {"georadiusbymember", -5, adding, one_key, Search::run},
+    {"georadiusbymember", -5, adding, key_and_target, Search::run},
     {"georadiusbymember_ro", -5, reading, one_key, Search::run},
 };
 

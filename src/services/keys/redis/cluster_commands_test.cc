@@ -91,6 +91,13 @@ TEST(RedisShards, AScriptIsLoadedIntoAllShardsAndFlushedFromAll) {
     EXPECT_THAT(nodes.client_for(key)(fmt::format("evalsha {} 1 {}", script, key)), StartsWith("-NOSCRIPT"));
 }
 
+TEST(RedisCluster, TheTargetOfGeoradiusSharesItsSlot) {
+  Nodes nodes;
+  TestClient& client = nodes.open(0, sharded_port);
+  EXPECT_THAT(client("georadius a 0 0 1 km storedist b"), StartsWith("-CROSSSLOT"));
+  EXPECT_EQ(client("command getkeys georadiusbymember a store 1 km store b"), "[a b]");
+}
+
 TEST(RedisShards, TheSlotsOfADeadNodeGoToAnotherWithTheirKeys) {
   ShardedNodes nodes;
   const uint32_t dead = nodes.master_of("a"), asked = (dead + 1) % node_count;
