@@ -22,7 +22,7 @@ void Calls::append_to(Bytes& message, uint32_t number) const {
     for (const proto::Watched& key : watched) out.generated(Proto::kWatchedFieldNumber, key);
     out.varint(Proto::kIsRetryFieldNumber, is_retry);
     for (const proto::Watched& key : to_watch) out.generated(Proto::kToWatchFieldNumber, key);
-    if (!waits_in_line && !wants_small_reply && uploaded_pieces == 0 && grants.empty()) return;
+    if (!waits_in_line && !wants_small_reply && (uploaded_pieces | quiet_writer) == 0 && grants.empty()) return;
     out.varint(Proto::kWaitsInLineFieldNumber, waits_in_line);
     out.varint(Proto::kTicketFieldNumber, ticket);
     out.varint(Proto::kSeenAheadFieldNumber, seen_ahead);
@@ -31,6 +31,7 @@ void Calls::append_to(Bytes& message, uint32_t number) const {
     out.varint(Proto::kUploadedPiecesFieldNumber, uploaded_pieces);
     out.varint(Proto::kWantsSmallReplyFieldNumber, wants_small_reply);
     out.bytes(Proto::kGrantsFieldNumber, grants);
+    out.varint(Proto::kQuietWriterFieldNumber, quiet_writer);
   };
   append_fields(message, [&](auto& out) { out.message(number, write_calls); });
 }
@@ -64,6 +65,7 @@ Result<Calls> Calls::in(BytesView bytes) {
       case Proto::kUploadedPiecesFieldNumber: calls.uploaded_pieces = field.value(); break;
       case Proto::kWantsSmallReplyFieldNumber: calls.wants_small_reply = flag; break;
       case Proto::kGrantsFieldNumber: calls.grants = field.bytes(); break;
+      case Proto::kQuietWriterFieldNumber: calls.quiet_writer = field.value(); break;
       default: break;
     }
     // clang-format on

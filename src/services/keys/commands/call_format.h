@@ -23,7 +23,7 @@ struct Calls {
   std::vector<proto::Watched> watched{}, to_watch{};
   bool waits_in_line = false, overtakes = false;
   uint64_t ticket = 0, seen_ahead = 0;
-  uint64_t upload = 0, uploaded_pieces = 0;
+  uint64_t upload = 0, uploaded_pieces = 0, quiet_writer = 0;
   bool wants_small_reply = false;
   Bytes grants{};
 

@@ -87,7 +87,8 @@ Status add_message(Keyspace& keys, const std::set<uint64_t>& holders, proto::Mes
 }
 
 /// Returns the number of its subscribers.
-Result<uint64_t> send(Keyspace& keys, ChannelKind kind, BytesView channel, BytesView payload) {
+Result<uint64_t> send(Keyspace& keys, ChannelKind kind, BytesView channel, BytesView payload,
+                      uint64_t quiet_writer = 0) {
   TRY(Key all, open(keys, "subscriptions"));
   std::set<uint64_t> holders;
   uint64_t receivers = 0;
@@ -106,6 +107,7 @@ Result<uint64_t> send(Keyspace& keys, ChannelKind kind, BytesView channel, Bytes
   proto::Message message;
   message.set_is_sharded(kind == ChannelKind::sharded);
   message.set_is_invalidation(kind == ChannelKind::invalidations);
+  message.set_quiet_writer(quiet_writer);
   message.set_channel(Bytes(channel));
   message.set_payload(Bytes(payload));
   TRY_STATUS(add_message(keys, holders, std::move(message)));
@@ -186,8 +188,8 @@ Status publish(Keyspace& keys, BytesView channel, BytesView payload) {
   return {};
 }
 
-Status invalidate(Keyspace& keys, BytesView names) {
-  TRY_STATUS(send(keys, ChannelKind::invalidations, "", names));
+Status invalidate(Keyspace& keys, BytesView names, uint64_t quiet_writer) {
+  TRY_STATUS(send(keys, ChannelKind::invalidations, "", names, quiet_writer));
   return {};
 }
 

@@ -19,7 +19,7 @@ inline constexpr BytesView subject = "messages";
 /// As PUBLISH.
 Status publish(Keyspace& keys, BytesView channel, BytesView payload);
 /// For the subscribers of ChannelKind::invalidations: see Message.is_invalidation.
-Status invalidate(Keyspace& keys, BytesView names);
+Status invalidate(Keyspace& keys, BytesView names, uint64_t quiet_writer = 0);
 /// About what the kept messages take of Head::stored_bytes.
 Result<uint64_t> stored_bytes(Keyspace& keys);
 

@@ -33,7 +33,13 @@ Status Committer::announce(const Keyspace& committed) {
     TRY_STATUS(store(keys));
   }
   for (size_t i = 0; head_.settings.is_tracked && i < committed.changes.size(); ++i) {
-    ByteWriter(changed_names_).sized(committed.changes[i].name);
+    const KeyChange& change = committed.changes[i];
+    // A client also hears of the keys that its command has found expired, or has had evicted.
+    const BytesView cause = change.events.empty() ? "" : change.events.front().name;
+    const uint64_t writer = cause.ends_with("expired") || cause == "evicted" ? 0 : quiet_writer;
+    if (writer != their_quiet_writer_) TRY_STATUS(invalidate_changed(committed.now_ms));
+    their_quiet_writer_ = writer;
+    ByteWriter(changed_names_).sized(change.name);
     if (changed_names_.size() >= invalidated_bytes_wanted) TRY_STATUS(invalidate_changed(committed.now_ms));
   }
   if (head_.settings.events == 0) return {};
@@ -54,7 +60,7 @@ Status Committer::announce(const Keyspace& committed) {
 Status Committer::invalidate_changed(uint64_t now_ms) {
   if (changed_names_.empty()) return {};
   Keyspace keys(map_, head_, now_ms);
-  TRY_STATUS(channels::invalidate(keys, std::exchange(changed_names_, {})));
+  TRY_STATUS(channels::invalidate(keys, std::exchange(changed_names_, {}), their_quiet_writer_));
   keys.draft.budget.report_work();
   return store(keys);
 }

@@ -22,6 +22,8 @@ class Committer {
   /// Tells the nodes that track keys of all that have changed since the last call. An entry of the log ends with it.
   Status invalidate_changed(uint64_t now_ms);
 
+  /// Calls::quiet_writer of the commands that are committed.
+  uint64_t quiet_writer = 0;
   /// No part of the replicated state.
   KeyCounts counts;
   KeyUses* uses = nullptr;
@@ -37,6 +39,7 @@ class Committer {
   Head& head_;
   const std::function<void(BytesView)> notify_;
   Bytes changed_names_;  // each is sized
+  uint64_t their_quiet_writer_ = 0;
 };
 
 }  // namespace asterism::keys

@@ -111,6 +111,7 @@ Calls Client::begin_calls() const {
   Calls calls = server.begin_calls(user);
   calls.database = database;
   calls.wants_small_reply = false;
+  if (tracking && tracking->is_noloop) calls.quiet_writer = id;
   calls.is_resp3 = protocol == resp::Protocol::resp3;
   return calls;
 }

@@ -52,6 +52,7 @@ constexpr Setting settings[] = {
     {"stream-node-max-bytes", "4096", tuning},
     {"stream-node-max-entries", "100", tuning},
     {"timeout", "0"},
+    {"tracking-table-max-keys", "1000000", tuning},
     {"zset-max-listpack-entries", "128", tuning},
     {"zset-max-listpack-value", "64", tuning},
     {"zset-max-ziplist-entries", "128", tuning},

@@ -161,7 +161,9 @@ Result<Bytes> Machine::run_logged(const Calls& calls) {
   const bool has_room = level() >= cache_feature_level && !calls.wants_small_reply && !calls.lacks_disk;
   const uint64_t version = head_.version;
   Outcome outcome;
+  committer_.quiet_writer = calls.quiet_writer;
   run_calls(write_stage(has_room ? Stage::Room::large : Stage::Room::small), calls, outcome);
+  committer_.quiet_writer = 0;
   has_unsaved_head_ |= head_.version != version;
   if (has_room && outcome.replies.size() > reply_bytes_max) {
     outcome.stored_pieces = pieces::count_for(outcome.replies.size());

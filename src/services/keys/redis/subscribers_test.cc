@@ -104,6 +104,18 @@ TEST(RedisSubscribers, ANodeThatMayHaveMissedMessagesClosesItsSubscribers) {
   EXPECT_EQ(again.next(), "[message news x]");
 }
 
+TEST(RedisTracking, WithNoloopAClientHearsOnlyOfTheWritesOfOthers) {
+  Nodes nodes;
+  TestClient &client = nodes.open(nodes.follower(1)), &other = nodes.open(nodes.follower(2));
+  client("hello 3");
+  ASSERT_EQ(client.pipeline({"client tracking on noloop", "get a", "set a 1", "get a"}), "OK, nil, OK, 1");
+  EXPECT_EQ(client.next(1s), "silence");
+  ASSERT_EQ(other("set a 2"), "OK");
+  EXPECT_EQ(client.next(), "[invalidate [a]]");
+  ASSERT_EQ(client.pipeline({"set a 3 px 50", "get a"}), "OK, 3");
+  EXPECT_EQ(client.next(), "[invalidate [a]]");
+}
+
 TEST(RedisSubscribers, AScriptOrTransactionOfAShardPublishesOnlyIfItCommits) {
   Nodes nodes;
   TestClient &client = nodes.open(1), &publisher = nodes.open_stale(2, sharded_port);

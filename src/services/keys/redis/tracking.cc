@@ -53,12 +53,16 @@ void Tracking::remember(BytesView name, uint64_t client) {
   while (bytes_ > names_bytes_max) invalidate(Bytes(readers_.begin()->first));
 }
 
-void Tracking::invalidate(BytesView name) {
+void Tracking::invalidate(BytesView name, uint64_t quiet_writer) {
   const auto readers = readers_.find(name);
   if (readers == readers_.end()) return;
+  // The writer stays a reader, since it may have read the key again before this message has come.
+  auto writer = readers->second.extract(quiet_writer);
   for (const uint64_t id : readers->second)
     if (const auto tracked = clients_.find(id); tracked != clients_.end()) tell(tracked->second, {&name, 1});
-  bytes_ -= name.size() + tracked_name_bytes + readers->second.size() * reader_bytes;
+  bytes_ -= std::exchange(readers->second, {}).size() * reader_bytes;
+  if (readers->second.insert(std::move(writer)).inserted) return;
+  bytes_ -= name.size() + tracked_name_bytes;
   readers_.erase(readers);
 }
 
@@ -69,11 +73,11 @@ void Tracking::deliver(const proto::Message& message, std::optional<BytesView>) 
     readers_.clear();
     bytes_ = 0;
   }
-  for (const BytesView name : names) invalidate(name);
+  for (const BytesView name : names) invalidate(name, message.quiet_writer());
   for (auto& [id, tracked] : clients_) {
     const std::set<Bytes>& prefixes = tracked.client->tracking->prefixes;
     if (names.empty()) tell(tracked, {});
-    if (prefixes.empty()) continue;
+    if (prefixes.empty() || id == message.quiet_writer()) continue;
     std::map<BytesView, std::vector<BytesView>> by_prefix;
     // No prefix begins with another, so only the last one before the name can fit.
     for (const BytesView name : names)

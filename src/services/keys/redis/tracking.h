@@ -14,7 +14,7 @@ struct TrackingOptions {
   Reads reads = Reads::all;
   std::set<Bytes> prefixes{};  // of a broadcast; the empty one stands for all keys
   uint64_t redirect = 0;       // the client that gets the invalidations; 0: itself
-  bool is_noloop = false;      // has no effect: the log does not say who has written
+  bool is_noloop = false;
   /// CLIENT CACHING has turned the default around, for the next command or transaction.
   bool has_opted = false;
 };
@@ -47,7 +47,7 @@ class Tracking final : Subscriber {
   void deliver(const proto::Message& message, std::optional<BytesView>) override;
   void lose() override;
   void remember(BytesView name, uint64_t client);
-  void invalidate(BytesView name);
+  void invalidate(BytesView name, uint64_t quiet_writer = 0);
   /// No names: all keys.
   void tell(Tracked& tracked, std::span<const BytesView> names);
 
