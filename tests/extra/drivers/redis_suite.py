@@ -16,13 +16,16 @@ from cluster import Cluster
 
 UNITS = ("type/string", "type/incr", "type/list", "type/list-2", "type/list-3", "type/set", "type/zset", "type/hash",
          "type/stream", "type/stream-cgroups", "keyspace", "scan", "expire", "multi", "pubsub", "scripting", "bitops",
-         "bitfield", "sort", "quit", "geo", "dump", "functions", "slowlog")
-# The unit "tracking" is left out: it counts on NOLOOP, and waits for ever where an invalidation comes that it does not expect.
-# So is "hyperloglog", which waits for hundreds of thousands of commits one by one.
+         "bitfield", "sort", "quit", "geo", "dump", "functions", "slowlog", "tracking", "hyperloglog", "introspection-2")
+# The units "maxmemory", "acl" and "info" start servers of their own, so Redis does not run them against another.
 TAGS_LEFT_OUT = ("needs:repl", "needs:debug", "needs:save", "needs:config-maxmemory", "needs:config-resetstat",
                  "needs:pfdebug", "fuzzing", "repl")
 # They tell the server to replicate another address.
 NAMES_LEFT_OUT = ("slaveof", "replica", "stale")
+# They wait for hundreds of thousands of commits one by one.
+NAMES_LEFT_OUT += ("Fuzzing dense/sparse", "returns cardinality of union #")
+# They wait for ever: for what tracking-table-max-keys or maxmemory evict at once, or for keys that a script does not declare.
+NAMES_LEFT_OUT += ("tracking table key eviction", "surpasses limit", "message of eviction keys", "only occurs for scripts")
 UNIT_SECONDS = 600
 
 

@@ -88,7 +88,8 @@ Bytes Outcome::encode() const {
     out.varint(Proto::kNeedsLogFieldNumber, needs_log);
     for (const Bytes& subject : subjects) out.item(Proto::kSubjectsFieldNumber, subject);
     for (const Bytes& act : acts) out.item(Proto::kActsFieldNumber, act);
-    if (!lacks_replies()) return;
+    if (!lacks_replies() && !has_invalidations) return;
+    out.varint(Proto::kHasInvalidationsFieldNumber, has_invalidations);
     out.varint(Proto::kNeedsRoomFieldNumber, needs_room);
     out.varint(Proto::kStoredPiecesFieldNumber, stored_pieces);
   });
@@ -114,6 +115,7 @@ Status Outcome::decode(BytesView bytes) {
       case Proto::kSubjectsFieldNumber: subjects.emplace_back(field.bytes()); break;
       case Proto::kActsFieldNumber: acts.emplace_back(field.bytes()); break;
       case Proto::kNeedsRoomFieldNumber: needs_room = field.value() != 0; break;
+      case Proto::kHasInvalidationsFieldNumber: has_invalidations = field.value() != 0; break;
       case Proto::kStoredPiecesFieldNumber: stored_pieces = field.value(); break;
       default: break;
     }

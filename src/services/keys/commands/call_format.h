@@ -40,7 +40,7 @@ struct Outcome {
   std::unique_ptr<proto::Block> block{};
   std::vector<Bytes> forwards{}, subjects{}, acts{};
   std::vector<proto::Watched> watched{};
-  bool needs_log = false, needs_room = false;
+  bool needs_log = false, needs_room = false, has_invalidations = false;
   uint64_t stored_pieces = 0;
 
   bool lacks_replies() const { return needs_room || stored_pieces > 0; }

@@ -263,6 +263,7 @@ Result<std::optional<proto::Messages>> messages_after(Keyspace& keys, const prot
     answer.set_through(answer.through() + 1);
     return (bytes += stored.size()) < answer_bytes_wanted;
   }));
+  if (answer.through() == last) answer.set_version(keys.head.version);
   return answer;
 }
 

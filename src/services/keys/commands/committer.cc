@@ -27,6 +27,7 @@ Status Committer::commit(Keyspace& keys) {
 
 /// With budgets of their own, so that the subscribers' patterns make no command fail, nor expiry.
 Status Committer::announce(const Keyspace& committed) {
+  has_invalidations |= head_.settings.is_tracked && (committed.has_replaced_database || !committed.changes.empty());
   if (committed.has_replaced_database && head_.settings.is_tracked) {
     Keyspace keys(map_, head_, committed.now_ms);
     TRY_STATUS(channels::invalidate(keys, {}));

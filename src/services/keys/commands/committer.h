@@ -24,6 +24,8 @@ class Committer {
 
   /// Calls::quiet_writer of the commands that are committed.
   uint64_t quiet_writer = 0;
+  /// Set when a commit has something to invalidate.
+  bool has_invalidations = false;
   /// No part of the replicated state.
   KeyCounts counts;
   KeyUses* uses = nullptr;

@@ -134,6 +134,9 @@ Task<Result<OutcomePtr>> Client::run(uint32_t group, const Calls& calls, bool wr
     if (!whole) co_return refusal_of(whole.error(), writes);
     outcome = std::move(*whole);
   }
+  // An application would otherwise read the old value from its cache after it has written a new one.
+  if (outcome->has_invalidations && server.tracking.clients() > 0)
+    co_await server.subscribers.await_delivery(outcome->version);
   database = outcome->database;
   if (writes) written[group] = outcome->version;
   if (blocked == nullptr && outcome->block == nullptr && !outcome->subjects.empty() && !server.lines.empty()) {

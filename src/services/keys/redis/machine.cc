@@ -162,8 +162,10 @@ Result<Bytes> Machine::run_logged(const Calls& calls) {
   const uint64_t version = head_.version;
   Outcome outcome;
   committer_.quiet_writer = calls.quiet_writer;
+  committer_.has_invalidations = false;
   run_calls(write_stage(has_room ? Stage::Room::large : Stage::Room::small), calls, outcome);
   committer_.quiet_writer = 0;
+  outcome.has_invalidations = committer_.has_invalidations;
   has_unsaved_head_ |= head_.version != version;
   if (has_room && outcome.replies.size() > reply_bytes_max) {
     outcome.stored_pieces = pieces::count_for(outcome.replies.size());

@@ -1,5 +1,6 @@
 #include "services/keys/redis/subscribers.h"
 
+#include "engine/runtime/timeout.h"
 #include "services/keys/resp/glob.h"
 
 namespace asterism::keys {
@@ -125,7 +126,16 @@ Task<void> Subscribers::fetch(uint64_t holder, uint64_t after) {
     Slicer slicer;
     for (const proto::Message& message : answer.messages()) co_await deliver(holder, message, slicer);
     after = answer.through();
+    delivered_version_ = std::max(delivered_version_, answer.version());
+    delivered_.wake_all();
   }
+}
+
+Task<void> Subscribers::await_delivery(uint64_t version) {
+  constexpr Duration delivery_patience = 1s;
+  const Instant until = context_.executor.now() + delivery_patience;
+  while (holder_ != 0 && is_committed_ && delivered_version_ < version)
+    if (!co_await with_deadline(until, woken(delivered_))) break;
 }
 
 // Subscribers come and go while a delivery gives way, so it finds its place again after each step.

@@ -38,6 +38,9 @@ class Subscribers {
   Task<Status> add(uint64_t id, Subscriber& subscriber, ChannelKind kind, std::span<const Bytes> names);
   /// Takes effect here at once. PUBLISH stops counting them when the task ends, which may be dropped.
   Task<Status> remove(uint64_t id, ChannelKind kind, std::span<const Bytes> names);
+  /// Until the messages are delivered that the group had at this version, of which one must have come with it; for a
+  /// second at most.
+  Task<void> await_delivery(uint64_t version);
   /// Of this node's subscribers.
   auto names(ChannelKind kind) const { return std::views::keys(by_kind_[static_cast<size_t>(kind)]); }
   size_t count(ChannelKind kind, BytesView name) const;
@@ -72,7 +75,8 @@ class Subscribers {
   bool is_committed_ = false;  // the holder
   std::set<uint64_t> adding_;  // the numbers of the calls of add() that have not ended
   uint64_t adds_ = 0;
-  WaitQueue added_;
+  uint64_t delivered_version_ = 0;
+  WaitQueue added_, delivered_;
   TaskGroup tasks_;
 };
 

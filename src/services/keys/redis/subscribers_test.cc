@@ -116,6 +116,17 @@ TEST(RedisTracking, WithNoloopAClientHearsOnlyOfTheWritesOfOthers) {
   EXPECT_EQ(client.next(), "[invalidate [a]]");
 }
 
+TEST(RedisTracking, AnInvalidationComesBeforeTheNextReplyAtTheWritersNode) {
+  Nodes nodes;
+  TestClient &reader = nodes.open(nodes.follower()), &writer = nodes.open(nodes.follower());
+  reader("hello 3");
+  ASSERT_EQ(reader.pipeline({"client tracking on", "get a"}), "OK, nil");
+  const Instant began = nodes.simulation.now();
+  ASSERT_EQ(writer.pipeline({"set a 1", "setnx a 2"}), "OK, 0");
+  EXPECT_EQ(reader("ping"), "[invalidate [a]]");
+  EXPECT_LT(nodes.simulation.now() - began, 500ms);
+}
+
 TEST(RedisSubscribers, AScriptOrTransactionOfAShardPublishesOnlyIfItCommits) {
   Nodes nodes;
   TestClient &client = nodes.open(1), &publisher = nodes.open_stale(2, sharded_port);
