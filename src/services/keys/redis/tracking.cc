@@ -58,8 +58,12 @@ void Tracking::invalidate(BytesView name, uint64_t quiet_writer) {
   if (readers == readers_.end()) return;
   // The writer stays a reader, since it may have read the key again before this message has come.
   auto writer = readers->second.extract(quiet_writer);
-  for (const uint64_t id : readers->second)
-    if (const auto tracked = clients_.find(id); tracked != clients_.end()) tell(tracked->second, {&name, 1});
+  for (const uint64_t id : readers->second) {
+    const auto tracked = clients_.find(id);
+    // Since its read, the client may have stopped tracking, or have begun again with prefixes.
+    if (tracked != clients_.end() && tracked->second.client->tracking->prefixes.empty())
+      tell(tracked->second, {&name, 1});
+  }
   bytes_ -= std::exchange(readers->second, {}).size() * reader_bytes;
   if (readers->second.insert(std::move(writer)).inserted) return;
   bytes_ -= name.size() + tracked_name_bytes;
