@@ -23,7 +23,7 @@ class Client {
       : stream_(std::move(stream)), input_(*stream_), limit_(limit) {}
 
   /// For a method without an answer. It leaves with the next call.
-  void send(const Method& method) { method.append_to(output_, 1); }
+  void send(const Method& method) { method.append_to(output_, method.id == MethodId::connection_close ? 0 : 1); }
   void publish(const Method& method, BytesView body);
   /// Returns the answer. What the server sends unasked meanwhile is kept for next().
   Task<Result<Received>> call(Method method);

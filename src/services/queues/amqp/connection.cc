@@ -39,13 +39,22 @@ class Connection {
     if (!owes_close_ok_) co_return;
     // Without confirms, connection.close-ok is the only word that the messages are stored.
     if (const Status& stored = session_.sender().failure(); !stored)
-      send_close(pipeline_, 0, stored.error(), MethodId::none);
-    else
-      Method{.id = MethodId::connection_close_ok}.append_to(pipeline_.output(), 0);
+      co_return send_close(pipeline_, 0, stored.error(), MethodId::none);
+    Method{.id = MethodId::connection_close_ok}.append_to(pipeline_.output(), 0);
+    pipeline_.flush();
+    // The client closes the socket. amqp091-go reports an error if the end of the stream overtakes close-ok.
+    (void)co_await with_timeout(Link::close_limit, discard_input());
   }
 
  private:
   Instant now() const { return broker_.context.executor.now(); }
+
+  Task<Status> discard_input() {
+    while (true) {
+      input_.take(input_.rest().size());
+      CO_TRY_STATUS(co_await input_.receive());
+    }
+  }
 
   Task<Status> receive() {
     session_.note_arrival();

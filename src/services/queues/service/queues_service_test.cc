@@ -139,6 +139,21 @@ TEST_F(QueuesService, AConsumerGetsNoMoreThanItsPrefetch) {
   EXPECT_EQ(finish(client->next()).value().body, "c");
 }
 
+TEST_F(QueuesService, TheSocketStaysOpenForAWhileAfterCloseOk) {
+  const Address address{simulation.machine(0).host(), amqp_port};
+  const auto close = [](Network& network, Address to) -> Task<Result<Duration>> {
+    CO_TRY(const auto client, co_await Client::open(network, to, 8s));
+    CO_TRY_STATUS(co_await client->call({.id = connection_close}));
+    Executor& executor = co_await current_executor();
+    const Instant answered = executor.now();
+    (void)co_await client->next();
+    co_return executor.now() - answered;
+  };
+  const Duration stayed = finish(close(simulation.machine(node_count).network(), address)).value();
+  EXPECT_GT(stayed, 2s);
+  EXPECT_LT(stayed, 4s);
+}
+
 TEST_F(QueuesService, WhatAClientHeldReturnsWhenItGoes) {
   auto client = connect(1);
   declare(*client, "work");
