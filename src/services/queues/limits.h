@@ -13,9 +13,7 @@ inline constexpr FeatureLevel queues_feature_level = 13;
 inline constexpr FeatureLevel protocols_feature_level = 14;
 /// All that queue.proto marks with it.
 inline constexpr FeatureLevel waiting_copies_feature_level = 18, packs_feature_level = 18;
-
-/// The release of RabbitMQ whose behaviour clients are told to expect.
-inline constexpr const char* rabbitmq_version = "4.0.0";
+inline constexpr FeatureLevel recalls_feature_level = 18;
 
 namespace method {
 inline constexpr uint16_t groups = 700;
@@ -31,13 +29,13 @@ inline constexpr uint64_t first_local_id = uint64_t{1} << 62;
 constexpr bool is_local_id(uint64_t queue) { return queue >= first_local_id; }
 inline constexpr size_t group_queues_max = 8192;
 inline constexpr size_t queue_consumers_max = 10'000;
-/// Unacknowledged messages of one consumer.
-inline constexpr uint32_t window_max = 5000;
 inline constexpr Duration deduplication_time = 5min, lease_max = 12h;
 inline constexpr size_t vhosts_max = 1000;
 /// Of all exchanges and bindings: their names and arguments, and definition_weight for each.
 inline constexpr size_t topology_bytes_max = 24 << 20, definition_weight = 200;
 
+/// Unacknowledged messages of a consumer that has named no prefetch; of one that has.
+inline constexpr uint32_t window_max = 5000, prefetch_max = 65'535;
 inline constexpr size_t name_bytes_max = 255;
 inline constexpr size_t arguments_bytes_max = 16 << 10;
 /// With its properties a message fits into one command of a group.

@@ -5,6 +5,7 @@
 #include "engine/base/base64.h"
 #include "engine/base/utf8.h"
 #include "engine/runtime/slices.h"
+#include "services/queues/settings.h"
 #include "services/queues/store/policy.h"
 
 namespace asterism::queues {
@@ -283,7 +284,7 @@ Task<Result<json::object>> Admin::definitions(Bytes vhost) {
       its_bindings.push_back(std::move(each));
   }
   json::object file;
-  file["rabbit_version"] = rabbitmq_version;
+  file["rabbit_version"] = rabbitmq_version(broker_.context.settings);
   file["vhosts"] = std::move(hosts);
   file["queues"] = std::move(lasting);
   file["exchanges"] = std::move(own_exchanges);

@@ -7,6 +7,7 @@
 #include "front/service/json_body.h"
 #include "front/service/json_router.h"
 #include "services/queues/admin/admin.h"
+#include "services/queues/settings.h"
 
 namespace asterism::queues {
 
@@ -275,9 +276,10 @@ class ManagementCall {
       unacknowledged += each.state().unacknowledged();
       consumers += each.state().consumers();
     }
+    const std::string version = rabbitmq_version(broker_.context.settings);
     json::object all{{"product_name", "Asterism"},
-                     {"rabbitmq_version", rabbitmq_version},
-                     {"management_version", rabbitmq_version},
+                     {"rabbitmq_version", version},
+                     {"management_version", version},
                      {"cluster_name", broker_.context.member.options.cluster_name}};
     all["queue_totals"] = json::object{
         {"messages", ready + unacknowledged}, {"messages_ready", ready}, {"messages_unacknowledged", unacknowledged}};

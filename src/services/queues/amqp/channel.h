@@ -15,7 +15,7 @@ class Channel {
   Task<Verdict> take(const Method& method);
   Task<Verdict> take_content(const Frame& frame);
   Publisher& publisher() { return publisher_; }
-  bool has_work() const { return consumers_.has_deliverable(); }
+  bool has_work() const { return consumers_.has_work(); }
   Task<Status> deliver() { return consumers_.deliver(); }
   /// Rolls back, ends the consumers, and requeues the deliveries.
   void close();

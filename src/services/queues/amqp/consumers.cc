@@ -8,16 +8,67 @@ using Settle = proto::Command::Settle;
 
 /// A direct reply is dropped while the client has not taken so much.
 constexpr size_t reply_backlog_bytes_max = 16 << 20;
+/// A channel that works its deliveries off sooner is left alone, since a recall costs two commands for each consumer.
+constexpr Duration held_back_max = 50ms;
+constexpr Duration head_start = 50ms;
 
 }  // namespace
 
 Consumers::~Consumers() { link_.broker.direct_replies.close(reply_address_); }
 
 uint32_t Consumers::window_of(const Consumer& consumer) const {
-  uint32_t window = window_max;
-  for (const uint32_t limit : {consumer.prefetch, channel_prefetch_})
-    if (limit != 0 && !consumer.no_ack) window = std::min(window, limit);
-  return window;
+  if (consumer.no_ack || (consumer.prefetch == 0 && channel_prefetch_ == 0)) return window_max;
+  if (consumer.prefetch == 0 || channel_prefetch_ == 0) return std::max(consumer.prefetch, channel_prefetch_);
+  return std::min(consumer.prefetch, channel_prefetch_);
+}
+
+/// A narrow window never shrinks here, so a busy channel soon needs no more commands.
+void Consumers::adjust_windows() {
+  must_adjust_windows_ = false;
+  const bool opens_gradually = std::exchange(has_narrow_windows_, false) && channel_prefetch_ != 0;
+  const auto room = static_cast<uint32_t>(channel_prefetch_ - std::min<uint64_t>(unsettled_, channel_prefetch_));
+  for (auto& [tag, consumer] : inbox_.consumers()) {
+    uint32_t window = window_of(consumer);
+    if (opens_gradually && !consumer.no_ack) {
+      const auto own = unsettled_by_consumer_.find({consumer.holder, consumer.number});
+      const uint32_t usable = std::max(room, 1U) + (own != unsettled_by_consumer_.end() ? own->second : 0);
+      const bool has_turn = !gives_head_start_ || tag == favoured_tag_;
+      window = std::min(window, std::max(consumer.window, has_turn ? usable : 0));
+    }
+    has_narrow_windows_ |= window < window_of(consumer);
+    if (window != consumer.window) inbox_.set_window(consumer, window);
+  }
+  if (gives_head_start_ && !head_start_timer_.armed())
+    head_start_timer_.arm(link_.broker.context.executor.now() + head_start, [this] { end_head_start(); });
+}
+
+void Consumers::end_head_start() {
+  gives_head_start_ = false;
+  must_adjust_windows_ = true;
+  link_.deliverable.wake_all();
+}
+
+bool Consumers::must_plan_recall() const {
+  return is_held_back() && !recall_timer_.armed() &&
+         link_.broker.context.member.cluster.level() >= recalls_feature_level;
+}
+
+void Consumers::plan_recall() {
+  const uint64_t last_waiting_tag = last_tag_ + inbox_.waiting_count();
+  recall_timer_.arm(link_.broker.context.executor.now() + held_back_max, [this, last_waiting_tag] {
+    if (is_held_back() && last_tag_ < last_waiting_tag) recall();
+    link_.deliverable.wake_all();
+  });
+}
+
+/// Only while a message is held back.
+void Consumers::recall() {
+  const std::set<Bytes> tags = inbox_.recall();
+  const auto next = tags.upper_bound(favoured_tag_);
+  favoured_tag_ = next != tags.end() ? *next : *tags.begin();
+  has_narrow_windows_ = true;
+  gives_head_start_ = true;
+  if (head_start_timer_.armed()) head_start_timer_.cancel();
 }
 
 Verdict Consumers::set_prefetch(const Method& qos) {
@@ -26,7 +77,7 @@ Verdict Consumers::set_prefetch(const Method& qos) {
   if (!qos.global) {
     prefetch_ = count;
   } else if (std::exchange(channel_prefetch_, count) != count) {
-    for (const auto& [tag, consumer] : inbox_.consumers()) inbox_.set_window(consumer, window_of(consumer));
+    adjust_windows();
     link_.deliverable.wake_all();
   }
   link_.send(channel_, {.id = MethodId::basic_qos_ok});
@@ -99,10 +150,16 @@ Task<Verdict> Consumers::get(Bytes queue, bool no_ack) {
 Status Consumers::send(Method method, const proto::Delivery& delivery, Holder& holder, bool no_ack) {
   method.delivery_tag = ++last_tag_;
   method.redelivered = delivery.redelivered();
-  if (no_ack && !link_.is_closing && !link_.pipeline.closed())
+  if (no_ack && !link_.is_closing && !link_.pipeline.closed()) {
     link_.session.sender().settle(holder, delivery.number(), Settle::ACKNOWLEDGE);
-  else
-    unacknowledged_.try_emplace(unacknowledged_.end(), method.delivery_tag, &holder, delivery.number());
+  } else {
+    const Sent sent{{.holder = &holder, .number = delivery.number()}, delivery.consumer()};
+    unacknowledged_.try_emplace(unacknowledged_.end(), method.delivery_tag, sent);
+    if (sent.consumer != 0) {
+      ++unsettled_;
+      ++unsettled_by_consumer_[{&holder, sent.consumer}];
+    }
+  }
   TRY(Message message, Message::decode(delivery.message()));
   Bytes with_count;
   if (delivery.failures() > 0) {
@@ -128,8 +185,15 @@ std::expected<Consumers::Deliveries, Refusal> Consumers::take(uint64_t tag, bool
 }
 
 void Consumers::settle(const Deliveries& deliveries, Sender::Settlement kind) {
-  for (const auto& [tag, each] : deliveries) link_.session.sender().settle(*each.holder, each.number, kind);
-  if (inbox_.front() != nullptr) link_.deliverable.wake_all();
+  for (const auto& [tag, each] : deliveries) {
+    link_.session.sender().settle(*each.holder, each.number, kind);
+    if (each.consumer == 0) continue;
+    --unsettled_;
+    const auto own = unsettled_by_consumer_.find({each.holder, each.consumer});
+    if (--own->second == 0) unsettled_by_consumer_.erase(own);
+  }
+  must_adjust_windows_ = has_narrow_windows_;
+  if (inbox_.front() != nullptr || must_adjust_windows_) link_.deliverable.wake_all();
 }
 
 void Consumers::close() {
@@ -140,11 +204,12 @@ void Consumers::close() {
 bool Consumers::has_deliverable() const {
   const Inbox::Waiting* first = inbox_.front();
   if (first == nullptr) return false;
-  return channel_prefetch_ == 0 || unacknowledged_.size() < channel_prefetch_ || first->consumer->no_ack ||
+  return channel_prefetch_ == 0 || unsettled_ < channel_prefetch_ || first->consumer->no_ack ||
          first->delivery.cancels();
 }
 
 Task<Status> Consumers::deliver() {
+  if (must_adjust_windows_) adjust_windows();
   while (has_deliverable() && link_.takes_deliveries()) {
     Consumer& consumer = *inbox_.front()->consumer;
     if (inbox_.front()->delivery.cancels()) {
@@ -159,6 +224,7 @@ Task<Status> Consumers::deliver() {
                          consumer.no_ack));
     }
   }
+  if (must_plan_recall()) plan_recall();
   co_return Status();
 }
 

@@ -6,14 +6,25 @@
 
 namespace asterism::queues::amqp {
 
+/// The groups know only a window for each consumer, and each window may be as large as the channel's prefetch. What
+/// arrives beyond that prefetch waits in the inbox. If it waits for long it is recalled, so that other channels get it,
+/// and the windows open again only as far as the channel has room.
 class Consumers {
  public:
   /// Of basic.get; the windows of consumers bound theirs.
   static constexpr size_t unacknowledged_max = 1'000'000;
 
-  using Deliveries = std::map<uint64_t, Unacknowledged>;  // by delivery tag
+  struct Sent : Unacknowledged {
+    uint64_t consumer = 0;  // its number in the holder; 0: of basic.get, which no prefetch counts
+  };
+  using Deliveries = std::map<uint64_t, Sent>;  // by delivery tag
 
-  Consumers(Link& link, uint16_t channel) : link_(link), channel_(channel), inbox_(link) {}
+  Consumers(Link& link, uint16_t channel)
+      : link_(link),
+        channel_(channel),
+        inbox_(link),
+        recall_timer_(link.broker.context.executor),
+        head_start_timer_(link.broker.context.executor) {}
   Consumers(const Consumers&) = delete;
   ~Consumers();
 
@@ -32,7 +43,7 @@ class Consumers {
   void close();
 
   /// Whether deliver() can go on, if the link takes deliveries.
-  bool has_deliverable() const;
+  bool has_work() const { return has_deliverable() || must_adjust_windows_ || must_plan_recall(); }
   /// Sends deliveries that wait, while prefetch and link allow. Errors: unauthorized; the holder is lost.
   Task<Status> deliver();
 
@@ -40,6 +51,13 @@ class Consumers {
   using Consumer = Inbox::Consumer;
 
   uint32_t window_of(const Consumer& consumer) const;
+  void adjust_windows();
+  bool has_deliverable() const;
+  bool is_held_back() const { return inbox_.front() != nullptr && !has_deliverable(); }
+  bool must_plan_recall() const;
+  void plan_recall();
+  void recall();
+  void end_head_start();
   Verdict consume_replies(const Bytes& tag, const Method& method);
   Status send(Method method, const proto::Delivery& delivery, Holder& holder, bool no_ack);
 
@@ -49,7 +67,16 @@ class Consumers {
   uint64_t last_tag_ = 0;
   Inbox inbox_;
   Deliveries unacknowledged_;
+  /// The deliveries to consumers that are not settled, also those of an open transaction.
+  uint64_t unsettled_ = 0;
+  std::map<std::pair<const Holder*, uint64_t>, uint32_t> unsettled_by_consumer_;
+  bool has_narrow_windows_ = false;  // since a recall, some consumer's window is less than window_of()
+  bool must_adjust_windows_ = false;
+  /// The consumer whose window opens first after a recall. They take turns, or the fastest group would always win.
+  Bytes favoured_tag_;
+  bool gives_head_start_ = false;
   Bytes reply_tag_, reply_address_;
+  Timer recall_timer_, head_start_timer_;
 };
 
 }  // namespace asterism::queues::amqp

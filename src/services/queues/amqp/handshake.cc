@@ -1,6 +1,7 @@
 #include "services/queues/amqp/handshake.h"
 
 #include "front/http/http_login.h"
+#include "services/queues/settings.h"
 
 namespace asterism::queues::amqp {
 
@@ -20,7 +21,7 @@ Bytes server_properties(const Broker& broker) {
   properties.set("cluster_name", Field::of_text(broker.context.member.options.cluster_name));
   // Clients choose the meaning of basic.qos, and more, by these two.
   properties.set("product", Field::of_text("RabbitMQ"));
-  properties.set("version", Field::of_text(rabbitmq_version));
+  properties.set("version", Field::of_text(rabbitmq_version(broker.context.settings)));
   properties.set("platform", Field::of_text("Asterism"));
   return properties.encode();
 }

@@ -18,6 +18,8 @@ class Holder {
   Holder(QueueGroups& groups, uint32_t group, uint64_t id) : groups_(groups), group_(group), id_(id) {}
   uint64_t id() const { return id_; }
   uint32_t group() const { return group_; }
+  /// The consumers have been given all deliveries up to this number.
+  uint64_t read_through() const { return read_through_; }
 
   /// As QueueGroups::propose, in the holder's name. The holder must outlive the task.
   Task<Result<proto::Outcome>> propose(proto::Command command);

@@ -14,6 +14,7 @@ Task<Result<Inbox::Consumer*>> Inbox::consume(Consumer consumer, proto::Consumer
   Consumer& added = consumers_[consumer.tag] = consumer;
   added.number =
       added.holder->add_consumer([this, &added](proto::Delivery each) { add_waiting(added, std::move(each)); });
+  added.window = wanted.window();
   wanted.set_number(added.number);
   const Status begun = co_await link_.session.consume(*added.holder, added.queue, std::move(wanted));
   if (begun) co_return &added;
@@ -26,7 +27,8 @@ void Inbox::start(Consumer& consumer) {
   link_.deliverable.wake_all();
 }
 
-void Inbox::set_window(const Consumer& consumer, uint32_t window, std::optional<uint64_t> limit) {
+void Inbox::set_window(Consumer& consumer, uint32_t window, std::optional<uint64_t> limit) {
+  consumer.window = window;
   proto::Command command;
   command.mutable_set_window()->set_number(consumer.number);
   command.mutable_set_window()->set_window(window);
@@ -34,7 +36,35 @@ void Inbox::set_window(const Consumer& consumer, uint32_t window, std::optional<
   link_.session.sender().send(*consumer.holder, std::move(command));
 }
 
+std::set<Bytes> Inbox::recall() {
+  Sender& sender = link_.session.sender();
+  // The windows close first, so that what returns is not delivered here again.
+  for (auto& [tag, consumer] : consumers_) {
+    if (consumer.no_ack || std::exchange(consumer.window, 0) == 0) continue;
+    proto::Command command;
+    command.mutable_recall()->set_consumer(consumer.number);
+    command.mutable_recall()->set_after(consumer.holder->read_through());
+    ++consumer.open_recalls;
+    sender.send(*consumer.holder, std::move(command));
+  }
+  std::set<Bytes> tags;
+  std::erase_if(waiting_, [&](const Waiting& each) {
+    if (each.consumer->no_ack || each.delivery.cancels()) return false;
+    tags.insert(each.consumer->tag);
+    give_back(each, proto::Command::Settle::UNSEEN);
+    return true;
+  });
+  sender.flush();
+  return tags;
+}
+
 void Inbox::add_waiting(Consumer& consumer, proto::Delivery delivery) {
+  if (delivery.ends_recall()) {
+    --consumer.open_recalls;
+    link_.session.sender().settle(*consumer.holder, delivery.number(), proto::Command::Settle::ACKNOWLEDGE);
+    return link_.session.sender().flush();
+  }
+  if (consumer.open_recalls > 0 && !delivery.cancels()) return;
   MemoryShare::Hold& held = link_.waiting;
   const bool keeps_message = held.bytes() < ClientLink::waiting_bytes_max &&
                              (held.bytes() == 0 || !held.share_is_used_up() || link_.takes_deliveries());
@@ -44,9 +74,8 @@ void Inbox::add_waiting(Consumer& consumer, proto::Delivery delivery) {
   link_.deliverable.wake_all();
 }
 
-void Inbox::give_back(const Waiting& waiting) {
-  link_.session.sender().settle(*waiting.consumer->holder, waiting.delivery.number(),
-                                proto::Command::Settle::GIVE_BACK);
+void Inbox::give_back(const Waiting& waiting, Sender::Settlement kind) {
+  link_.session.sender().settle(*waiting.consumer->holder, waiting.delivery.number(), kind);
   link_.waiting.set(link_.waiting.bytes() - waiting.delivery.message().size());
 }
 

@@ -25,6 +25,8 @@ class Inbox {
     Holder* holder = nullptr;
     uint64_t number = 0;
     bool has_started = false;
+    uint32_t window = 0;        // the latest that its group was sent
+    uint32_t open_recalls = 0;  // while there are any, the messages that arrive for it are back in their queue
   };
   struct Waiting {
     Consumer* consumer = nullptr;
@@ -42,12 +44,17 @@ class Inbox {
   /// be closed meanwhile. Errors: those of Session.
   Task<Result<Consumer*>> consume(Consumer consumer, proto::Consumer wanted);
   void start(Consumer& consumer);
-  void set_window(const Consumer& consumer, uint32_t window, std::optional<uint64_t> limit = {});
+  void set_window(Consumer& consumer, uint32_t window, std::optional<uint64_t> limit = {});
+  /// For the consumers that acknowledge: closes their windows, and returns the messages that wait for them or are on
+  /// their way to their places, unmarked. Returns the tags of those for which any waited. Needs
+  /// recalls_feature_level.
+  std::set<Bytes> recall();
   /// Gives back what waits for it, and erases it. `requeue` settles what the client has, which thus returns first.
   void end(Consumer& consumer, const std::function<void()>& requeue = [] {});
   /// Likewise for all.
   void close(const std::function<void()>& requeue);
 
+  size_t waiting_count() const { return waiting_.size(); }
   /// Null if nothing can be handed out. A delivery that `cancels` is answered with end().
   const Waiting* front() const;
   /// Then read_messages() must come before pop(), and the front may be another afterwards.
@@ -60,7 +67,7 @@ class Inbox {
  private:
   static bool lacks_message(const Waiting& each) { return each.delivery.message().empty() && !each.delivery.cancels(); }
   void add_waiting(Consumer& consumer, proto::Delivery delivery);
-  void give_back(const Waiting& waiting);
+  void give_back(const Waiting& waiting, Sender::Settlement kind = proto::Command::Settle::GIVE_BACK);
 
   ClientLink& link_;
   uint64_t checked_access_version_ = 0;

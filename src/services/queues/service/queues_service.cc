@@ -14,6 +14,7 @@
 #include "services/queues/aws/server.h"
 #include "services/queues/broker/client_link.h"
 #include "services/queues/defects.h"
+#include "services/queues/settings.h"
 #include "services/queues/simulation/workload.h"
 #include "services/queues/stomp/connection.h"
 
@@ -132,6 +133,7 @@ ServiceDescriptor describe_queues() {
                     {.name = "amqp_http", .standard = 15672, .clients = "clients of RabbitMQ's management API"},
                     {.name = "stomp", .standard = 61613, .clients = "STOMP clients"},
                     {.name = "sqs", .standard = 4566, .clients = "clients of SQS and SNS"}},
+          .settings = {&rabbitmq_version_setting},
           .resources = {queue_resources, exchange_resources, vhost_resources},
           .data_folder = "queues",
           .backup = {.item = "queue", .is_renamable = true},

@@ -139,6 +139,23 @@ TEST_F(QueuesService, AConsumerGetsNoMoreThanItsPrefetch) {
   EXPECT_EQ(finish(client->next()).value().body, "c");
 }
 
+TEST_F(QueuesService, TheQueuesOfASlowChannelTakeTurns) {
+  const auto client = connect(1);
+  call(*client, {.id = basic_qos, .prefetch_count = 1, .global = true});
+  for (const Bytes queue : {"a", "b", "c"}) {
+    declare(*client, queue);
+    publish({.routing_key = queue}, std::vector<Bytes>(9, queue));
+    call(*client, {.id = basic_consume, .queue = queue, .consumer_tag = queue});
+  }
+  std::string served;
+  for (uint64_t tag = 1; tag <= 9; ++tag) {
+    served += finish(client->next()).value().body;
+    simulation.run_for(1s);
+    client->send({.id = basic_ack, .delivery_tag = tag});
+  }
+  for (const char queue : {'a', 'b', 'c'}) EXPECT_GE(std::ranges::count(served, queue), 2) << served;
+}
+
 TEST_F(QueuesService, TheSocketStaysOpenForAWhileAfterCloseOk) {
   const Address address{simulation.machine(0).host(), amqp_port};
   const auto close = [](Network& network, Address to) -> Task<Result<Duration>> {

@@ -60,9 +60,9 @@ Task<Status> Subscriptions::subscribe(const Frame& frame) {
   CO_TRY(FieldTable arguments, queue_arguments(frame));
   CO_TRY(const Destination source, co_await link_.destinations.resolve(named, Permission::read, arguments));
   Inbox::Consumer consumer{.tag = Bytes(id), .queue = source.key, .no_ack = mode == "auto"};
-  consumer.prefetch = prefetch == 0
-                          ? window_max
-                          : static_cast<uint32_t>(std::min<uint64_t>(prefetch.value_or(standard_prefetch), window_max));
+  consumer.prefetch =
+      prefetch == 0 ? window_max
+                    : static_cast<uint32_t>(std::min<uint64_t>(prefetch.value_or(standard_prefetch), prefetch_max));
   if (frame.header("consumer-window-size") == "0") consumer.prefetch = 1;
   Subscribed subscribed{
       .destination = Bytes(address), .is_queue = source.is_queue(), .is_cumulative = mode == "client"};

@@ -43,8 +43,9 @@ Result<size_t> Queues::add_delivery(uint64_t number, const proto::Held& held, pr
   proto::Delivery& delivery = *answer.add_deliveries();
   delivery.set_number(number);
   delivery.set_consumer(held.consumer());
-  delivery.set_cancels(!held.has_place());
-  if (delivery.cancels()) return 0;
+  delivery.set_ends_recall(held.ends_recall());
+  delivery.set_cancels(!held.has_place() && !held.ends_recall());
+  if (!held.has_place()) return 0;
   delivery.set_redelivered(held.redelivered());
   if (held.tells_failures()) delivery.set_failures(held.failures());
   TRY(Bytes value, records_.messages().get(Messages::Position::of(held.queue(), held.place())));

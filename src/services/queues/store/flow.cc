@@ -167,16 +167,21 @@ Status Queues::end_delivery(Queue& queue, const proto::Held& held, Settlement ki
   } else if (kind == Settle::REJECT) {
     TRY_STATUS(dead_letter(queue, held.place(), "rejected"));
   } else {
-    TRY_STATUS(requeue(queue, held, held.failures() + (kind == Settle::REQUEUE ? 1 : 0)));
+    TRY_STATUS(requeue(queue, held, kind));
   }
   return leave_group(queue, held);
 }
 
-Status Queues::requeue(Queue& queue, const proto::Held& held, uint64_t failures) {
+Status Queues::requeue(Queue& queue, const proto::Held& held, Settlement kind) {
+  const uint64_t failures = held.failures() + (kind == proto::Command::Settle::REQUEUE ? 1 : 0);
+  const bool is_unseen = kind == proto::Command::Settle::UNSEEN;
+  if (is_unseen) queue.state.set_delivered(queue.state.delivered() - 1);
   if (queue.policy().has_delivery_limit() && failures > queue.policy().delivery_limit())
     return dead_letter(queue, held.place(), "delivery_limit");
   count_ready(queue, +1, held.body_bytes());
-  const Past past{.failures = failures, .was_delivered = true, .first_leased_us = held.first_leased_us()};
+  const Past past{.failures = failures,
+                  .was_delivered = held.redelivered() || !is_unseen,
+                  .first_leased_us = held.first_leased_us()};
   if (!held.group().empty()) return join_group(queue, held.group(), held.place(), past);
   rewind_selectors(queue, held.place());
   return list_returned(queue, held.place(), past);

@@ -58,6 +58,8 @@ Status Queues::take_kind(const proto::Command& command, proto::Outcome& outcome)
       return declare(command, outcome);
     case Command::kCancel:
       return cancel({.holder = holder, .number = command.cancel().consumer()}, command.cancel().after());
+    case Command::kRecall:
+      return recall({.holder = holder, .number = command.recall().consumer()}, command.recall().after());
     case Command::kSetWindow:
       return set_window({.holder = holder, .number = command.set_window().number()}, command.set_window());
     case Command::kDrain:
@@ -323,18 +325,32 @@ Status Queues::remove_consumer(Queue& queue, ConsumerId id) {
   return {};
 }
 
-Status Queues::cancel(ConsumerId id, uint64_t after) {
+/// Closes the consumer's window, and settles its deliveries behind the number `after`.
+Status Queues::take_back(ConsumerId id, uint64_t after, Settlement kind) {
   // What returns to a group must not reach it again.
   TRY_STATUS(set_window(id, proto::Consumer()));
   const Bytes from = key::of(key::holder_deliveries, {id.holder, after + 1});
   TRY(const auto unread, records_.first_pairs(key::of(key::holder_deliveries, {id.holder}), from, SIZE_MAX));
   for (const auto& [at, value] : unread) {
     TRY(const auto held, parsed<proto::Held>(value));
-    if (held.consumer() == id.number)
-      TRY_STATUS(settle(id.holder, key::last_number(at), proto::Command::Settle::GIVE_BACK));
+    const bool is_awaited_news = kind == proto::Command::Settle::UNSEEN && !held.has_place();
+    if (held.consumer() == id.number && !is_awaited_news) TRY_STATUS(settle(id.holder, key::last_number(at), kind));
   }
+  return {};
+}
+
+Status Queues::cancel(ConsumerId id, uint64_t after) {
+  TRY_STATUS(take_back(id, after, proto::Command::Settle::GIVE_BACK));
   TRY(Queue * queue, queue_of(id));
   return queue != nullptr ? remove_consumer(*queue, id) : Status();
+}
+
+Status Queues::recall(ConsumerId id, uint64_t after) {
+  TRY_STATUS(take_back(id, after, proto::Command::Settle::UNSEEN));
+  proto::Held news;
+  news.set_consumer(id.number);
+  news.set_ends_recall(true);
+  return add_held(id.holder, news);
 }
 
 Status Queues::set_window(ConsumerId id, const proto::Consumer& wanted) {

@@ -66,7 +66,9 @@ class Queues {
   Status consume(Queue& queue, proto::Consumer consumer);
   Result<Queue*> queue_of(ConsumerId consumer);
   Status remove_consumer(Queue& queue, ConsumerId id);
+  Status take_back(ConsumerId id, uint64_t after, Settlement kind);
   Status cancel(ConsumerId id, uint64_t after);
+  Status recall(ConsumerId id, uint64_t after);
   Status set_window(ConsumerId id, const proto::Consumer& wanted);
   Status drain(ConsumerId id, proto::Outcome& outcome);
   Status drop_holder(uint64_t id);
@@ -116,7 +118,7 @@ class Queues {
   Status get(Queue& queue, uint64_t holder, uint32_t most, proto::Outcome& outcome);
   Status settle(uint64_t holder, uint64_t delivery, Settlement kind);
   Status end_delivery(Queue& queue, const proto::Held& held, Settlement kind);
-  Status requeue(Queue& queue, const proto::Held& held, uint64_t failures);
+  Status requeue(Queue& queue, const proto::Held& held, Settlement kind);
   Status drop(Queue& queue, const Front& front, std::string_view reason);
   Status dead_letter(Queue& queue, const proto::Place& place, std::string_view reason);
   Status redrive(const Queue& queue, const proto::Place& place, const Bytes& target, uint64_t deliveries);

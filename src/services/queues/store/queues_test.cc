@@ -818,4 +818,23 @@ TEST(QueuePolicy, NamesTheArgumentThatIsWrong) {
       error_of({{{"x-dead-letter-routing-key", Field::of_text("k")}}}).contains("needs x-dead-letter-exchange"));
 }
 
+TEST_F(QueueStore, RecalledMessagesReturnToTheirPlacesUnmarked) {
+  declare();
+  must(consumption("q", {first_holder, 1}, 3));
+  publish("abcd");
+  EXPECT_EQ(delivered(), "1a 1b 1c");
+  proto::Command recall = about("", first_holder);
+  recall.mutable_recall()->set_consumer(1);
+  recall.mutable_recall()->set_after(1);
+  must(recall);
+  must(consumption("q", {second_holder, 2}, 5));
+  EXPECT_EQ(delivered(second_holder), "2b 2c 2d");
+  proto::Question question;
+  question.set_holder(first_holder);
+  question.set_deliveries_after(1);
+  const proto::Answer news = *group.queues->answer(question).value();
+  ASSERT_EQ(news.deliveries_size(), 1);
+  EXPECT_TRUE(news.deliveries(0).ends_recall() && !news.deliveries(0).cancels());
+}
+
 }  // namespace asterism::queues::queues_test
