@@ -35,9 +35,9 @@ def test_definitions_come_in_and_out_and_end_with_their_host(cluster):
     assert api(cluster, "GET", "queues", "shop").json() == []
 
 
-def test_a_file_with_policies_is_refused(cluster):
-    answer = api(cluster, "POST", "definitions", body={"policies": [{"name": "ttl"}], "queues": [{"name": "unmade"}]})
-    assert answer.status_code == 400 and "policies" in answer.json()["reason"]
+def test_a_file_with_a_shovel_is_refused(cluster):
+    answer = api(cluster, "POST", "definitions", body={"parameters": [{"component": "shovel"}], "queues": [{"name": "unmade"}]})
+    assert answer.status_code == 400 and "shovel" in answer.json()["reason"]
     assert api(cluster, "GET", "queues", "/", "unmade").status_code == 404
 
 

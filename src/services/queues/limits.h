@@ -13,7 +13,7 @@ inline constexpr FeatureLevel queues_feature_level = 13;
 inline constexpr FeatureLevel protocols_feature_level = 14;
 /// All that queue.proto marks with it.
 inline constexpr FeatureLevel waiting_copies_feature_level = 18, packs_feature_level = 18;
-inline constexpr FeatureLevel recalls_feature_level = 18;
+inline constexpr FeatureLevel recalls_feature_level = 18, policies_feature_level = 18;
 
 namespace method {
 inline constexpr uint16_t groups = 700;
@@ -33,6 +33,9 @@ inline constexpr Duration deduplication_time = 5min, lease_max = 12h;
 inline constexpr size_t vhosts_max = 1000;
 /// Of all exchanges and bindings: their names and arguments, and definition_weight for each.
 inline constexpr size_t topology_bytes_max = 24 << 20, definition_weight = 200;
+/// A compiled regular expression counts so much towards topology_bytes_max.
+inline constexpr size_t pattern_weight = 4 << 10;
+inline constexpr size_t vhost_policies_max = 256;
 
 /// Unacknowledged messages of a consumer that has named no prefetch; of one that has.
 inline constexpr uint32_t window_max = 5000, prefetch_max = 65'535;

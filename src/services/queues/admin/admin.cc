@@ -5,7 +5,9 @@
 #include "engine/base/base64.h"
 #include "engine/base/utf8.h"
 #include "engine/runtime/slices.h"
+#include "front/access/resource_pattern.h"
 #include "services/queues/settings.h"
+#include "services/queues/store/named_policies.h"
 #include "services/queues/store/policy.h"
 
 namespace asterism::queues {
@@ -102,6 +104,14 @@ json::array Admin::bindings(BytesView vhost) const {
   return all;
 }
 
+json::array Admin::policies(BytesView vhost) const {
+  json::array all;
+  for (const auto& [host_name, host] : topology().vhosts())
+    if ((vhost.empty() || vhost == host_name) && may_see(queue_resources, host_name, ""))
+      for (const auto& [name, policy] : host.policies) all.push_back(policy_json(host_name, policy.stored));
+  return all;
+}
+
 Task<Result<aws::AccessKey>> Admin::access_key(std::string role) {
   if (broker_.context.logins == nullptr)
     co_return fail(ErrorCode::unsupported, "the cluster has no logins, so it takes any access key");
@@ -183,6 +193,41 @@ Task<Result<proto::Binding>> Admin::bind(Bytes vhost, proto::Binding binding, co
   Session session = session_in(vhost);
   CO_TRY_STATUS(co_await session.bind(binding));
   co_return binding;
+}
+
+Status Admin::check_policy_maker(BytesView vhost) const {
+  for (const Permission each : {Permission::alter, Permission::read, Permission::write})
+    if (user_ && !user_->may(each, named_resource(vhost_resources, vhost)))
+      return fail(ErrorCode::unauthorized, "policies need ALTER, SELECT and MODIFY on VHOST '{}'", vhost);
+  return {};
+}
+
+Task<Status> Admin::set_policy(Bytes vhost, proto::NamedPolicy policy) {
+  Session session = session_in(vhost);
+  AuditedAct act = session.audit("SET POLICY", policy.name());
+  Status changed = check_policy_maker(vhost);
+  if (changed) changed = check_policy(policy);
+  proto::TopologyChange change;
+  *change.mutable_set_policy() = std::move(policy);
+  if (changed) changed = co_await session.change_topology(std::move(change));
+  CO_TRY_STATUS(act.end(changed));
+  co_await broker_.policy_keeper.await_all();
+  co_return Status();
+}
+
+Task<Status> Admin::delete_policy(Bytes vhost, Bytes name) {
+  CO_TRY_STATUS(co_await refresh(""));
+  CO_TRY(const VirtualHost* host, topology().vhost(vhost));
+  Session session = session_in(vhost);
+  AuditedAct act = session.audit("DELETE POLICY", name);
+  Status changed = check_policy_maker(vhost);
+  if (changed && !host->policies.contains(name)) changed = no_such("policy", name, vhost);
+  proto::TopologyChange change;
+  change.set_delete_policy(std::move(name));
+  if (changed) changed = co_await session.change_topology(std::move(change));
+  CO_TRY_STATUS(act.end(changed));
+  co_await broker_.policy_keeper.await_all();
+  co_return Status();
 }
 
 Task<Result<bool>> Admin::publish(Bytes vhost, Bytes exchange, const json::object& body) {
@@ -286,6 +331,7 @@ Task<Result<json::object>> Admin::definitions(Bytes vhost) {
   json::object file;
   file["rabbit_version"] = rabbitmq_version(broker_.context.settings);
   file["vhosts"] = std::move(hosts);
+  file["policies"] = policies(vhost);
   file["queues"] = std::move(lasting);
   file["exchanges"] = std::move(own_exchanges);
   file["bindings"] = std::move(its_bindings);
@@ -296,10 +342,9 @@ Task<Status> Admin::import(Bytes vhost, const json::object& definitions) {
   JsonMembers file(definitions);
   const auto hosts = file.list("vhosts"), its_queues = file.list("queues");
   const auto its_exchanges = file.list("exchanges"), its_bindings = file.list("bindings");
-  if (!file.list("policies").empty() || !file.list("parameters").empty())
-    co_return fail(ErrorCode::unsupported,
-                   "policies, shovels and federation are not supported: remove 'policies' and "
-                   "'parameters', and give the queues arguments instead");
+  const auto its_policies = file.list("policies");
+  if (!file.list("parameters").empty())
+    co_return fail(ErrorCode::unsupported, "shovels and federation are not supported: remove 'parameters'");
   CO_TRY_STATUS(file.status);
   const auto text = [](const json::object* object, std::string_view name) { return JsonMembers(*object).text(name); };
   const auto host_of = [&](const json::object* object) {
@@ -325,6 +370,10 @@ Task<Status> Admin::import(Bytes vhost, const json::object& definitions) {
     binding.set_destination(text(each, "destination"));
     binding.set_to_exchange(text(each, "destination_type") == "exchange");
     if (!binding.source().empty()) CO_TRY_STATUS(co_await bind(host_of(each), std::move(binding), *each));
+  }
+  for (const json::object* each : its_policies) {
+    CO_TRY(proto::NamedPolicy policy, policy_in(text(each, "name"), *each));
+    CO_TRY_STATUS(co_await set_policy(host_of(each), std::move(policy)));
   }
   co_return Status();
 }

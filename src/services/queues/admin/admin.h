@@ -28,6 +28,7 @@ class Admin {
   std::vector<std::string> nodes_of(const proto::QueueName& queue) const { return broker_.groups.nodes_of(queue); }
   json::array exchanges(BytesView vhost) const;
   json::array bindings(BytesView vhost) const;
+  json::array policies(BytesView vhost) const;
   json::array bindings_json(BytesView vhost, const std::vector<const Binding*>& bindings) const;
   bool may_see(std::string_view kind, BytesView vhost, BytesView name) const {
     return queues::may_see(user_, kind, vhost, name);
@@ -43,6 +44,12 @@ class Admin {
   Task<Status> declare_exchange(Bytes vhost, Bytes name, const json::object& body);
   /// `binding` has source and destination. Returns it whole.
   Task<Result<proto::Binding>> bind(Bytes vhost, proto::Binding binding, const json::object& body);
+
+  /// Both need what check_policy_maker() checks, and return when the queues follow the change.
+  Task<Status> set_policy(Bytes vhost, proto::NamedPolicy policy);
+  Task<Status> delete_policy(Bytes vhost, Bytes name);
+  /// A policy can send the messages of any queue anywhere, so it needs ALTER, SELECT and MODIFY on the virtual host.
+  Status check_policy_maker(BytesView vhost) const;
 
   /// Whether a queue has taken it.
   Task<Result<bool>> publish(Bytes vhost, Bytes exchange, const json::object& body);

@@ -112,6 +112,7 @@ Task<Status> QueueBackup::save(std::string, BackupWriter& out) {
     for (const Binding& binding : host.bindings)
       if (binding.to_exchange || saved.contains(key::name(queue_name(name, binding.destination))))
         (*snapshot.add_bindings() = binding.to_proto()).clear_queue_id();
+    for (const auto& [each, policy] : host.policies) *snapshot.add_policies() = policy.stored;
     hosts.push_back(snapshot.SerializeAsString());
   }
   CO_TRY_STATUS(co_await out.add(topology_item, ""));
@@ -285,6 +286,18 @@ Task<Status> QueueBackup::unbind_changed(const proto::VhostSnapshot& saved) {
   co_return Status();
 }
 
+Task<Status> QueueBackup::restore_policies(const proto::VhostSnapshot& saved, bool replace) {
+  for (const proto::NamedPolicy& policy : saved.policies()) {
+    CO_TRY(const VirtualHost* host, admin_.topology().vhost(saved.name()));
+    const auto present = host->policies.find(policy.name());
+    const bool differs =
+        present != host->policies.end() && present->second.stored.SerializeAsString() != policy.SerializeAsString();
+    if (differs && !replace) co_return exists_already("policy " + policy.name());
+    CO_TRY_STATUS(co_await admin_.set_policy(saved.name(), policy));
+  }
+  co_return Status();
+}
+
 Task<Status> QueueBackup::restore_vhost(proto::VhostSnapshot saved, bool replace) {
   CO_TRY_STATUS(co_await admin_.add_vhost(saved.name()));
   Session session = admin_.session_in(saved.name());
@@ -302,7 +315,7 @@ Task<Status> QueueBackup::restore_vhost(proto::VhostSnapshot saved, bool replace
   for (const proto::Binding& binding : saved.bindings())
     if (const Status bound = co_await session.bind(binding); !bound && bound.error().code != ErrorCode::not_found)
       co_return bound;
-  co_return Status();
+  co_return co_await restore_policies(saved, replace);
 }
 
 }  // namespace asterism::queues

@@ -1,4 +1,5 @@
-// Saves and restores queues. An item is a queue with its messages; the last one has the exchanges and bindings.
+// Saves and restores queues. An item is a queue with its messages; the last one has the exchanges, bindings and
+// policies.
 #pragma once
 
 #include "front/service/service_backup.h"
@@ -23,6 +24,7 @@ class QueueBackup final : public ServiceBackup {
   Task<Result<proto::QueueName>> create_queue(proto::Definition definition, const RestoreOrder& order);
   Task<Status> compare_count(proto::QueueName queue, uint64_t saved, BackupReader& in);
   Task<Status> unbind_changed(const proto::VhostSnapshot& saved);
+  Task<Status> restore_policies(const proto::VhostSnapshot& saved, bool replace);
   Task<Status> restore_vhost(proto::VhostSnapshot saved, bool replace);
 
   Broker& broker_;

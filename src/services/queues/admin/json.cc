@@ -88,6 +88,8 @@ json::object queue_json(const proto::QueueInfo& queue, bool with_state) {
   json::value named = is_local_id(definition.queue().id()) ? "local" : type != nullptr ? *type : json::value("classic");
   const proto::QueueState& state = queue.state();
   object["type"] = std::move(named);
+  object["policy"] = definition.policy_name().empty() ? json::value() : json::value(definition.policy_name());
+  object["effective_policy_definition"] = arguments_json(definition.policy_definition());
   object["exclusive"] = definition.owner() != 0;
   object["state"] = queue.is_down() ? "down" : "running";
   object["messages"] = state.ready() + state.unacknowledged() + count_in(state, proto::Schedule::DELAYED);
@@ -113,6 +115,36 @@ json::object exchange_json(BytesView vhost, const proto::Exchange& exchange) {
   object["internal"] = exchange.internal();
   object["arguments"] = arguments_json(exchange.arguments());
   return object;
+}
+
+json::object policy_json(BytesView vhost, const proto::NamedPolicy& policy) {
+  json::object object;
+  object["vhost"] = vhost;
+  object["name"] = policy.name();
+  object["pattern"] = to_utf8(policy.pattern());
+  object["apply-to"] = policy.apply_to();
+  object["definition"] = arguments_json(policy.definition());
+  object["priority"] = policy.priority();
+  return object;
+}
+
+Result<proto::NamedPolicy> policy_in(Bytes name, const json::object& body) {
+  JsonMembers members(body);
+  proto::NamedPolicy policy;
+  policy.set_name(std::move(name));
+  policy.set_pattern(members.text("pattern"));
+  policy.set_apply_to(members.text("apply-to", "all"));
+  TRY(FieldTable definition, FieldTable::decode(members.table("definition")));
+  TRY_STATUS(members.status);
+  definition.sort();
+  policy.set_definition(definition.encode());
+  const json::value* pattern = body.if_contains("pattern");
+  if (pattern == nullptr || pattern->is_null()) return fail(ErrorCode::invalid_argument, "a policy needs a 'pattern'");
+  if (const json::value* priority = body.if_contains("priority")) {
+    if (!priority->is_int64()) return fail(ErrorCode::invalid_argument, "'priority' must be a whole number");
+    policy.set_priority(priority->get_int64());
+  }
+  return policy;
 }
 
 std::string properties_key(const proto::Binding& binding) {

@@ -17,6 +17,9 @@ json::object table_json(const FieldTable& table);
 json::object queue_json(const proto::QueueInfo& queue, bool with_state);
 json::object exchange_json(BytesView vhost, const proto::Exchange& exchange);
 json::object binding_json(BytesView vhost, const proto::Binding& binding);
+json::object policy_json(BytesView vhost, const proto::NamedPolicy& policy);
+/// Only the types of the members are checked. Errors: invalid_argument, corrupt.
+Result<proto::NamedPolicy> policy_in(Bytes name, const json::object& body);
 /// Tells the bindings between one source and one destination apart.
 std::string properties_key(const proto::Binding& binding);
 

@@ -59,6 +59,7 @@ class ManagementCall {
     if (subject == "exchanges") return serve_exchanges();
     if (subject == "bindings") return serve_bindings();
     if (subject == "vhosts") return serve_vhosts();
+    if (subject == "policies") return serve_policies();
     return serve_others();
   }
 
@@ -266,6 +267,27 @@ class ManagementCall {
     AuditedAct act = audit("DELETE VHOST " + vhost());
     CO_TRY_STATUS(act.end(co_await admin_.delete_vhost(vhost())));
     co_return without_body(204);
+  }
+
+  Answer serve_policies() {
+    if (is(get, {"policies"}) || is(get, {"policies", "*"})) {
+      CO_TRY_STATUS(co_await admin_.refresh(vhost()));
+      co_return with_list(admin_.policies(vhost()));
+    }
+    if (is(delete_, {"policies", "*", "*"})) {
+      CO_TRY_STATUS(co_await admin_.delete_policy(vhost(), words_[1]));
+      co_return without_body(204);
+    }
+    const bool sets = is(put, {"policies", "*", "*"});
+    if (!sets && !is(get, {"policies", "*", "*"})) co_return unknown();
+    CO_TRY(const VirtualHost* host, co_await fresh_host());
+    const auto found = host->policies.find(words_[1]);
+    const bool exists = found != host->policies.end() && admin_.may_see(queue_resources, vhost(), "");
+    if (!sets && !exists) co_return no_such("policy", words_[1], vhost());
+    if (!sets) co_return with_json(policy_json(vhost(), found->second.stored));
+    CO_TRY(proto::NamedPolicy policy, policy_in(words_[1], body_));
+    CO_TRY_STATUS(co_await admin_.set_policy(vhost(), std::move(policy)));
+    co_return without_body(exists ? 204 : 201);
   }
 
   Answer overview() {

@@ -86,6 +86,24 @@ RouteAnswer move_route(Admin& admin, JsonCall& call) {
   co_return json::object{{"moved", moved}};
 }
 
+RouteAnswer policies_route(Admin& admin, JsonCall& call) {
+  CO_TRY_STATUS(co_await admin.refresh(call.text("vhost")));
+  json::object answer;
+  answer["policies"] = admin.policies(call.text("vhost"));
+  co_return answer;
+}
+
+RouteAnswer set_policy_route(Admin& admin, JsonCall& call) {
+  CO_TRY(const proto::NamedPolicy policy, policy_in(call.text("name"), call.body));
+  CO_TRY_STATUS(co_await admin.set_policy(vhost_in(call), policy));
+  co_return policy_json(vhost_in(call), policy);
+}
+
+RouteAnswer delete_policy_route(Admin& admin, JsonCall& call) {
+  CO_TRY_STATUS(co_await admin.delete_policy(vhost_in(call), call.text("name")));
+  co_return json::object{{"deleted", call.text("name")}};
+}
+
 RouteAnswer access_key_route(Admin& admin, JsonCall& call) {
   CO_TRY(const aws::AccessKey key, co_await admin.access_key(call.text("role")));
   co_return json::object{{"Version", 1}, {"AccessKeyId", key.id}, {"SecretAccessKey", key.secret}};
@@ -115,6 +133,10 @@ std::vector<ServiceRoute> queue_routes(Broker& broker) {
             {{"exchange", text}, {"routing_key", text}, {"payload", text}, {"payload_encoding", text}, {"properties"}}),
       route("get", get_route, {name, {"count", number}, {"ackmode", text}, {"truncate", number}}),
       route("access-key", access_key_route, {{"role", text}}, {"SHOW ACCESS KEY", {"role"}}),
+      route("policies", policies_route, {}),
+      route("set-policy", set_policy_route,
+            {name, {"pattern", text}, {"apply-to", text}, {"priority"}, {"definition"}}),
+      route("delete-policy", delete_policy_route, {name}),
       route("purge", purge_route, {name}),
       route("delete", delete_route, {name, {"if_empty", flag}}),
       route("move", move_route, {name, {"to", text}, {"count", number}}, {"MOVE MESSAGES", {"name", "to", "vhost"}})};

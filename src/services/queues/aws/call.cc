@@ -3,7 +3,7 @@
 #include <boost/json.hpp>
 
 #include "services/queues/aws/envelope.h"
-#include "services/queues/store/policy.h"
+#include "services/queues/store/named_policies.h"
 
 namespace asterism::queues::aws {
 
@@ -45,7 +45,9 @@ Task<Checked<void>> Endpoint::change_attributes(Bytes queue, ChangeAttributes ch
     if (wanted.arguments().size() > arguments_bytes_max)
       co_return fault("InvalidAttributeValue", "The attributes and tags of a queue have at most {} KiB.",
                       arguments_bytes_max >> 10);
-    CO_TRY(*wanted.mutable_policy(), policy_of(before->name(), wanted.arguments()));
+    *wanted.mutable_queue() = before->name();
+    CO_TRY_STATUS(apply_policies(broker.exchanges.topology(), wanted));
+    command.set_policies_digest(broker.exchanges.topology().policies_digest());
     const Result<proto::Outcome> outcome = co_await broker.groups.propose(std::move(command));
     if (outcome) co_return Checked<void>();
     if (outcome.error().code != ErrorCode::wrong_epoch) co_return std::unexpected(outcome.error());

@@ -7,6 +7,7 @@
 #include "services/queues/broker/caretaker.h"
 #include "services/queues/broker/direct_replies.h"
 #include "services/queues/broker/holder.h"
+#include "services/queues/broker/policy_keeper.h"
 
 namespace asterism::queues {
 
@@ -15,6 +16,7 @@ struct Broker {
   explicit Broker(ServiceContext with) : context(std::move(with)) {}
   void stop() {
     caretaker.stop();
+    policy_keeper.stop();
     holders.stop();
   }
 
@@ -33,6 +35,7 @@ struct Broker {
   Holders holders{context.member, groups};
   DirectReplies direct_replies{context.member};
   Caretaker caretaker{context.member, groups, exchanges};
+  PolicyKeeper policy_keeper{context.member, groups, exchanges};
   // By clients of this node.
   uint64_t published = 0, delivered = 0;
 };

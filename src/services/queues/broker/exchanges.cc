@@ -2,6 +2,12 @@
 
 namespace asterism::queues {
 
+static FeatureLevel level_of_change(const proto::TopologyChange& change) {
+  if (change.has_set_policy() || change.has_delete_policy()) return policies_feature_level;
+  if (change.has_set_arguments() || change.has_place()) return protocols_feature_level;
+  return queues_feature_level;
+}
+
 Task<Status> Exchanges::refresh(Duration limit) {
   if (co_await member_.metadata.barrier(member_.ports.executor.now() + limit)) co_return Status();
   co_return fail(ErrorCode::timeout, "the metadata log has no leader that answers");
@@ -11,8 +17,7 @@ Task<Status> Exchanges::change(proto::TopologyChange change) {
   CO_TRY_STATUS(co_await refresh());
   CO_TRY(const bool is_needed, topology_.needs(change));
   if (!is_needed) co_return Status();
-  const bool is_newer = change.has_set_arguments() || change.has_place();
-  CO_TRY_STATUS(co_await member_.wait_for_level(is_newer ? protocols_feature_level : queues_feature_level));
+  CO_TRY_STATUS(co_await member_.wait_for_level(level_of_change(change)));
   CO_TRY_STATUS(co_await member_.metadata.propose(Topology::section_name, change.SerializeAsString(), deadline()));
   co_return Status();
 }

@@ -34,7 +34,7 @@ class QueueGroups {
   uint64_t backlog_bytes() const;
   /// While this holds, the node takes no messages, so that the store can still compact and consumers can make room.
   bool lacks_disk() const;
-  /// Woken when a replica on this node has a new holder, errand or backlog.
+  /// Woken when a replica on this node has a new holder, errand, backlog or round of policies.
   WaitQueue& caretaker_news() { return caretaker_news_; }
   /// Those that were used so far, but for those of nodes that are down. Errors: unavailable, timeout.
   Task<Result<std::vector<uint32_t>>> existing(Instant deadline);

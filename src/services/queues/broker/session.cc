@@ -2,6 +2,7 @@
 
 #include "engine/base/utf8.h"
 #include "front/access/resource_pattern.h"
+#include "services/queues/store/named_policies.h"
 #include "services/queues/store/policy.h"
 
 namespace asterism::queues {
@@ -136,6 +137,8 @@ Task<Result<proto::Outcome>> Session::declare_in_its_group(proto::Command declar
     CO_TRY(const uint32_t group, co_await broker_.groups.locate(name));
     const proto::LocalQueue* local = broker_.exchanges.topology().local_queue(name);
     wanted.mutable_queue()->set_id(local != nullptr ? local->id() : 0);
+    CO_TRY_STATUS(apply_policies(broker_.exchanges.topology(), wanted));
+    declaration.set_policies_digest(broker_.exchanges.topology().policies_digest());
     Holder* holder = wanted.owner() != 0 ? &holder_in(group) : nullptr;
     Result<proto::Outcome> outcome = co_await propose(declaration, holder);
     if (outcome && holder != nullptr)

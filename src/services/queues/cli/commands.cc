@@ -23,12 +23,16 @@ namespace json = boost::json;
 /// In base64 it fits into a request.
 constexpr size_t published_bytes_max = 700 << 10;
 
+constexpr std::string_view repeatable_actions[] = {"list", "show", "declare", "policies", "set-policy"};
+
 struct QueueOptions {
   std::string data = default_data_folder;
   bool json = false, ack = false, if_empty = false;
   std::optional<std::string> vhost, body;
   std::optional<uint64_t> count;
   std::string name, to, exchange;
+  std::string pattern, apply_to = "all";
+  int64_t priority = 0;
   std::vector<std::string> arguments, headers, properties;
 };
 
@@ -39,7 +43,7 @@ class QueueCalls {
   Result<json::object> ask(const std::string& action, json::object body) {
     if (!client_) return fail(client_.error());
     if (options_.vhost) body["vhost"] = *options_.vhost;
-    const bool repeatable = action == "list" || action == "show" || action == "declare";
+    const bool repeatable = std::ranges::count(repeatable_actions, action) > 0;
     return *run_task(
         core_,
         client_->call({.path = "/queues/" + action, .body = std::move(body), .repeatable = repeatable, .limit = 60s}));
@@ -128,6 +132,9 @@ Status show_queue(const QueueOptions& options) {
                   with_commas(integer_member(totals, "deliver_get")), with_commas(integer_member(totals, "ack"))));
   for (const auto& [name, value] : queue.at("arguments").as_object())
     print_line(printable(fmt::format("{} = {}", std::string_view(name), json::serialize(value))));
+  if (const json::value* policy = queue.if_contains("policy"); policy != nullptr && policy->is_string())
+    print_line(fmt::format("policy {}: {}", text_member(queue, "policy"),
+                           printable(json::serialize(queue.at("effective_policy_definition")))));
   for (const json::value& each : array_member(queue, "bindings")) {
     const json::object& arguments = each.at("arguments").as_object();
     print_line(fmt::format("bound to {} by '{}'{}", text_member(each.as_object(), "source"),
@@ -253,6 +260,39 @@ Status move_messages(const QueueOptions& options) {
   return calls.tell({{"moved", moved}}, plural(with_commas(moved), "message") + " moved");
 }
 
+Status list_policies(const QueueOptions& options) {
+  QueueCalls calls(options);
+  TRY(const json::object all, calls.ask("policies", {}));
+  const json::array& policies = array_member(all, "policies");
+  if (options.json || policies.empty()) return calls.tell(all, "There are no policies.");
+  std::vector<std::vector<std::string>> rows{{"policy", "vhost", "pattern", "applies to", "priority", "definition"}};
+  for (const json::value& each : policies) {
+    const json::object& policy = each.as_object();
+    rows.push_back({text_member(policy, "name"), text_member(policy, "vhost"), text_member(policy, "pattern"),
+                    text_member(policy, "apply-to"), std::to_string(integer_member(policy, "priority")),
+                    printable(json::serialize(policy.at("definition")))});
+  }
+  print_columns(rows);
+  return {};
+}
+
+Status set_policy(const QueueOptions& options) {
+  QueueCalls calls(options);
+  json::object request{{"name", options.name},
+                       {"pattern", options.pattern},
+                       {"apply-to", options.apply_to},
+                       {"priority", options.priority}};
+  TRY(request["definition"], assignments(options.arguments, "a policy", true));
+  TRY(const json::object policy, calls.ask("set-policy", std::move(request)));
+  return calls.tell(policy, fmt::format("the policy {} is set", printable(options.name)));
+}
+
+Status delete_policy(const QueueOptions& options) {
+  QueueCalls calls(options);
+  TRY(const json::object answer, calls.ask("delete-policy", {{"name", options.name}}));
+  return calls.tell(answer, fmt::format("the policy {} is deleted", printable(options.name)));
+}
+
 /// With --json as the setting credential_process of AWS's tools wants it.
 Status print_access_key(const QueueOptions& options) {
   QueueCalls calls(options);
@@ -270,6 +310,15 @@ void add_publish_options(CLI::App& publish, QueueOptions& options) {
       ->allow_extra_args(false);
 }
 
+void add_policy_options(CLI::App& set, QueueOptions& options) {
+  set.add_option("name", options.name, "The policy")->required();
+  set.add_option("pattern", options.pattern, "A regular expression for names of queues and exchanges")->required();
+  set.add_option("definition", options.arguments, "KEY=VALUE, such as max-length=1000")->required();
+  set.add_option("--apply-to", options.apply_to,
+                 "exchanges, queues, classic_queues, quorum_queues or jms_queues (all)");
+  set.add_option("--priority", options.priority, "Of the policies that match, the highest counts (0)");
+}
+
 }  // namespace
 
 Result<RouteClient> open_queues(RealCore& core, const std::string& data) {
@@ -284,12 +333,14 @@ void add_queues_commands(CLI::App& app, Chosen& chosen, DemoParts& demo) {
   all->require_subcommand(1);
   all->footer("  asterism queue declare tasks\n  asterism queue publish tasks hello\n  asterism queue get tasks --ack");
   const auto options = std::make_shared<QueueOptions>();
-  const auto add = [&](const char* name, const char* help, Status (*run)(const QueueOptions&)) {
-    CLI::App* command = all->add_subcommand(name, help);
+  const auto add = [&](const char* name, const char* help, Status (*run)(const QueueOptions&),
+                       CLI::App* parent = nullptr) {
+    CLI::App* command = (parent != nullptr ? parent : all)->add_subcommand(name, help);
     add_data_option(*command, options->data);
     command->add_flag("--json", options->json, "Print JSON");
-    command->add_option("--vhost", options->vhost,
-                        run == list_queues ? "Only of this virtual host" : "The virtual host (/)");
+    command->add_option(
+        "--vhost", options->vhost,
+        run == list_queues || run == list_policies ? "Only of this virtual host" : "The virtual host (/)");
     when_chosen(*command, chosen, [options, run] { return run(*options); });
     return command;
   };
@@ -312,6 +363,12 @@ void add_queues_commands(CLI::App& app, Chosen& chosen, DemoParts& demo) {
   move->add_option("--count", options->count, "At most so many (all)");
   of_one(add("delete", "Delete a queue with its messages and bindings", delete_queue))
       ->add_flag("--if-empty", options->if_empty, "Refuse if it has ready messages");
+  CLI::App* policy = all->add_subcommand("policy", "Limits and dead letters for all queues whose names match");
+  policy->require_subcommand(1);
+  policy->footer("  asterism queue policy set short '^orders' max-length=1000 overflow=reject-publish");
+  add("list", "List the policies", list_policies, policy);
+  add_policy_options(*add("set", "Create or replace a policy", set_policy, policy), *options);
+  add("delete", "Delete a policy", delete_policy, policy)->add_option("name", options->name, "The policy")->required();
   add("access-key", "Print the access key with which a role signs requests to SQS and SNS", print_access_key)
       ->add_option("role", options->name, "The role (the one that logs in)");
 }

@@ -220,7 +220,8 @@ Targets route(const VirtualHost& host, BytesView exchange, std::span<const Bytes
       continue;
     }
     const Matches matches = match(host, *next, keys, headers, topics);
-    if (matches.empty() && next->alternate) waiting.emplace_back(*next->alternate);
+    if (const auto alternate = matches.empty() ? host.alternate_for(*next) : std::nullopt)
+      waiting.push_back(*alternate);
     for (const Binding* binding : matches) {
       if (binding->to_exchange) {
         waiting.emplace_back(binding->destination);

@@ -2,6 +2,7 @@
 
 #include <tuple>
 
+#include "engine/base/hash.h"
 #include "services/queues/limits.h"
 #include "services/queues/message/parse.h"
 
@@ -23,6 +24,12 @@ size_t weight_of(const Binding& binding) {
 }
 
 size_t weight_of(const proto::LocalQueue& queue) { return definition_weight + queue.name().size(); }
+
+size_t weight_of(const proto::NamedPolicy& policy) { return pattern_weight + policy.definition().size(); }
+
+uint64_t policy_hash(BytesView vhost, const proto::NamedPolicy& policy) {
+  return xxh3(policy.SerializeAsString(), xxh3(vhost));
+}
 
 std::optional<Bytes> alternate_of(const proto::Exchange& exchange) {
   const FieldTable arguments = FieldTable::decode(exchange.arguments()).value_or(FieldTable());
@@ -122,6 +129,22 @@ std::vector<const Binding*> VirtualHost::bindings_to(BytesView destination, bool
   return found;
 }
 
+const NamedPolicy* VirtualHost::policy_for(NamedPolicy::Subject subject, BytesView name) const {
+  const NamedPolicy* best = nullptr;
+  for (const auto& [each, policy] : policies) {
+    if (best != nullptr && policy.stored.priority() <= best->stored.priority()) continue;
+    if (policy.is_for(subject, name)) best = &policy;
+  }
+  return best;
+}
+
+std::optional<BytesView> VirtualHost::alternate_for(const Exchange& exchange) const {
+  if (exchange.alternate) return *exchange.alternate;
+  const NamedPolicy* policy = policy_for(NamedPolicy::Subject::exchange, exchange.definition.name());
+  const Field* alternate = policy != nullptr ? policy->definition.find("alternate-exchange") : nullptr;
+  return alternate != nullptr ? alternate->text() : std::nullopt;
+}
+
 Result<const VirtualHost*> Topology::vhost(BytesView name) const {
   const auto found = vhosts_.find(name);
   if (found == vhosts_.end()) return fail(ErrorCode::not_found, "vhost {} not found", name);
@@ -194,6 +217,16 @@ Result<bool> Topology::needs_arguments(const VirtualHost& host,
   return change.arguments() != before;
 }
 
+Result<bool> Topology::needs_policy(const VirtualHost& host, const proto::NamedPolicy& wanted) const {
+  const auto existing = host.policies.find(wanted.name());
+  const bool is_new = existing == host.policies.end();
+  if (is_new && host.policies.size() >= vhost_policies_max)
+    return fail(ErrorCode::too_large, "the virtual host has {} policies: delete one", vhost_policies_max);
+  const size_t weight_before = is_new ? 0 : weight_of(existing->second.stored);
+  if (weight_of(wanted) > weight_before) TRY_STATUS(check_room(weight_of(wanted) - weight_before));
+  return is_new || existing->second.stored.SerializeAsString() != wanted.SerializeAsString();
+}
+
 Result<bool> Topology::needs(const proto::TopologyChange& change) const {
   using Change = proto::TopologyChange;
   const bool has_vhost = vhosts_.contains(change.vhost());
@@ -222,6 +255,10 @@ Result<bool> Topology::needs(const proto::TopologyChange& change) const {
     case Change::kPlace:
       TRY_STATUS(check_room(weight_of(change.place())));
       return !host->local_queues.contains(change.place().name());
+    case Change::kSetPolicy:
+      return needs_policy(*host, change.set_policy());
+    case Change::kDeletePolicy:
+      return host->policies.contains(change.delete_policy());
     default:
       return fail(ErrorCode::unsupported, "an unknown change of exchanges");
   }
@@ -240,6 +277,8 @@ Result<Bytes> Topology::apply(uint64_t index, BytesView command) {
   if (change.has_unbind_queue()) forget_queue(host, change.unbind_queue());
   if (change.has_set_arguments()) set_arguments(host, change.set_arguments());
   if (change.has_place()) add_local_queue(host, change.place(), first_local_id + index);
+  if (change.has_set_policy()) set_policy(change.vhost(), change.set_policy());
+  if (change.has_delete_policy()) remove_policy(change.vhost(), change.delete_policy());
   if (change.has_delete_vhost()) remove_vhost(change.vhost());
   return Bytes();
 }
@@ -291,6 +330,20 @@ void Topology::set_arguments(VirtualHost& host, const proto::TopologyChange::Set
   add_exchange(host, changed);
 }
 
+void Topology::set_policy(const Bytes& vhost_name, const proto::NamedPolicy& policy) {
+  remove_policy(vhost_name, policy.name());
+  vhosts_.at(vhost_name).policies.emplace(policy.name(), NamedPolicy::from(policy));
+  bytes_ += weight_of(policy);
+  policies_digest_ ^= policy_hash(vhost_name, policy);
+}
+
+void Topology::remove_policy(const Bytes& vhost_name, const Bytes& name) {
+  const auto removed = vhosts_.at(vhost_name).policies.extract(name);
+  if (!removed) return;
+  bytes_ -= weight_of(removed.mapped().stored);
+  policies_digest_ ^= policy_hash(vhost_name, removed.mapped().stored);
+}
+
 void Topology::forget_queue(VirtualHost& host, const proto::QueueName& queue) {
   remove_bindings(host, bindings_of_deleted(host, queue));
   const auto local = host.local_queues.find(queue.name());
@@ -338,6 +391,7 @@ void Topology::remove_vhost(const Bytes& name) {
   for (const auto& [each, exchange] : host.exchanges) bytes_ -= weight_of(exchange.definition);
   for (const Binding& binding : host.bindings) bytes_ -= weight_of(binding);
   for (const auto& [each, queue] : host.local_queues) bytes_ -= weight_of(queue);
+  while (!host.policies.empty()) remove_policy(name, host.policies.begin()->first);
   vhosts_.erase(name);
 }
 
@@ -351,6 +405,7 @@ Bytes Topology::snapshot() const {
     for (const auto& [each, exchange] : host.exchanges) *saved.add_exchanges() = exchange.definition;
     for (const Binding& binding : host.bindings) *saved.add_bindings() = binding.to_proto();
     for (const auto& [each, queue] : host.local_queues) *saved.add_local_queues() = queue;
+    for (const auto& [each, policy] : host.policies) *saved.add_policies() = policy.stored;
   }
   return '\1' + all.SerializeAsString();
 }
@@ -367,6 +422,7 @@ Status Topology::restore(BytesView snapshot) {
     for (const proto::Exchange& exchange : saved.exchanges()) add_exchange(host, exchange);
     for (const proto::Binding& binding : saved.bindings()) add_binding(host, Binding::from(binding));
     for (const proto::LocalQueue& queue : saved.local_queues()) add_local_queue(host, queue, queue.id());
+    for (const proto::NamedPolicy& policy : saved.policies()) set_policy(saved.name(), policy);
   }
   return {};
 }

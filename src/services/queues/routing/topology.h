@@ -1,13 +1,12 @@
-// Virtual hosts, exchanges, bindings and the places of local queues: the section "exchanges" of the metadata log, which
-// every node has. Pure.
+// Virtual hosts, exchanges, bindings, policies and the places of local queues: the section "exchanges" of the metadata
+// log, which every node has. Pure.
 #pragma once
 
 #include <map>
 #include <set>
 
 #include "engine/cluster/metadata_log.h"
-#include "services/queues/message/field_table.h"
-#include "services/queues/queue.pb.h"
+#include "services/queues/routing/named_policy.h"
 
 namespace asterism::queues {
 
@@ -42,12 +41,17 @@ struct VirtualHost {
   const Exchange* exchange(BytesView name) const;
   std::vector<const Binding*> bindings_from(BytesView source) const;
   std::vector<const Binding*> bindings_to(BytesView destination, bool is_exchange) const;
+  /// Of those that are for it, the one with the highest priority, and then the first name. Null if there is none.
+  const NamedPolicy* policy_for(NamedPolicy::Subject subject, BytesView name) const;
+  /// By its arguments, or else by its policy.
+  std::optional<BytesView> alternate_for(const Exchange& exchange) const;
 
   /// With the default exchange, whose name is empty, and with amq.direct and the like.
   std::map<Bytes, Exchange, std::less<>> exchanges;
   std::set<Binding> bindings;  // by source, then by key
   std::set<const Binding*, ByDestination> by_destination;
   std::map<Bytes, proto::LocalQueue, std::less<>> local_queues;
+  std::map<Bytes, NamedPolicy, std::less<>> policies;
 };
 
 class Topology final : public MetadataSection {
@@ -61,6 +65,8 @@ class Topology final : public MetadataSection {
   /// Errors: not_found.
   Result<const VirtualHost*> vhost(BytesView name) const;
   bool was_changed() const { return was_changed_; }
+  /// A hash of all policies; 0 if there are none.
+  uint64_t policies_digest() const { return policies_digest_; }
   /// Null unless a local queue has the name, or is about to get it.
   const proto::LocalQueue* local_queue(const proto::QueueName& queue) const;
   /// Whether a binding leads to this queue or to an earlier one of its name, or it has a place.
@@ -78,12 +84,15 @@ class Topology final : public MetadataSection {
   Result<bool> needs_exchange(BytesView vhost_name, const VirtualHost& host, const proto::Exchange& wanted) const;
   Result<bool> needs_binding(BytesView vhost_name, const VirtualHost& host, const proto::Binding& wanted) const;
   Result<bool> needs_arguments(const VirtualHost& host, const proto::TopologyChange::SetArguments& change) const;
+  Result<bool> needs_policy(const VirtualHost& host, const proto::NamedPolicy& wanted) const;
   Status check_room(size_t weight) const;
   VirtualHost& add_vhost(const Bytes& name);
   void add_exchange(VirtualHost& host, const proto::Exchange& definition);
   void add_binding(VirtualHost& host, Binding binding);
   void add_local_queue(VirtualHost& host, proto::LocalQueue queue, uint64_t id);
   void set_arguments(VirtualHost& host, const proto::TopologyChange::SetArguments& change);
+  void set_policy(const Bytes& vhost_name, const proto::NamedPolicy& policy);
+  void remove_policy(const Bytes& vhost_name, const Bytes& name);
   void forget_queue(VirtualHost& host, const proto::QueueName& queue);
   void remove_binding(VirtualHost& host, const Binding& binding);
   void remove_bindings(VirtualHost& host, const std::vector<const Binding*>& bindings);
@@ -92,6 +101,7 @@ class Topology final : public MetadataSection {
 
   std::map<Bytes, VirtualHost, std::less<>> vhosts_;
   size_t bytes_ = 0;  // see topology_bytes_max
+  uint64_t policies_digest_ = 0;
   bool was_changed_ = false;
 };
 

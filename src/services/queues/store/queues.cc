@@ -77,6 +77,13 @@ Status Queues::take_kind(const proto::Command& command, proto::Outcome& outcome)
       return sweep(command.sweep());
     case Command::kForward:
       return forward(command.forward());
+    case Command::kBeginPolicyRound:
+      begin_policy_round(command.policies_digest());
+      return {};
+    case Command::kEndPolicyRound:
+      if (command.end_policy_round() == records_.head().policy_round())
+        records_.change_head().set_is_applying_policies(false);
+      return {};
     case Command::kSendParked:
       return send_parked(command.send_parked());
     default:
@@ -120,6 +127,7 @@ Status Queues::take_for_queue(const proto::Command& command, Queue& queue, proto
     case Command::kGet:
       return get(queue, command.holder(), command.get(), outcome);
     case Command::kAlter:
+      note_policies(command.policies_digest());
       return alter(queue, command.alter());
     case Command::kWake:
       return wake(queue);
@@ -152,11 +160,35 @@ Status Queues::declare(const proto::Command& command, proto::Outcome& outcome) {
   definition.mutable_queue()->set_id(chosen);
   definition.set_holder(command.holder());
   TRY(Queue * queue, records_.add_queue(std::move(definition)));
+  note_policies(command.policies_digest());
   if (command.holder() != 0) TRY_STATUS(records_.put(key::of(key::holder_queues, {command.holder(), queue->id()}), ""));
   return take_for_queue(command, *queue, outcome);
 }
 
+void Queues::begin_policy_round(uint64_t digest) {
+  proto::Head& head = records_.change_head();
+  head.set_policies_digest(digest);
+  head.set_is_applying_policies(true);
+  head.set_policy_round(head.policy_round() + 1);
+  effects_.call_caretaker();
+}
+
+/// A queue follows these policies from now on. If the others do not, the leader must look at all queues again.
+void Queues::note_policies(uint64_t digest) {
+  if (digest != records_.head().policies_digest()) begin_policy_round(records_.head().policies_digest());
+}
+
 Status Queues::alter(Queue& queue, const proto::Definition& wanted) {
+  // A new policy must not delete a backlog or a queue for the time that has passed before it.
+  if (wanted.policy_definition() != queue.definition.policy_definition()) {
+    const auto ttl_ms = [](const proto::Policy& of) {
+      return of.has_message_ttl_ms() ? of.message_ttl_ms() : UINT64_MAX;
+    };
+    if (ttl_ms(wanted.policy()) < ttl_ms(queue.policy())) queue.state.set_woken_us(effects_.time().us);
+    queue.state.set_used_us(effects_.time().us);
+  }
+  queue.definition.set_policy_name(wanted.policy_name());
+  queue.definition.set_policy_definition(wanted.policy_definition());
   queue.definition.set_arguments(wanted.arguments());
   *queue.definition.mutable_policy() = wanted.policy();
   queue.definition.set_revision(queue.definition.revision() + 1);

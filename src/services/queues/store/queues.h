@@ -25,7 +25,7 @@ class Queues {
     virtual Status run_never(BytesView name) = 0;
     /// To that group, or else to the one of the command's queue. Errors: overloaded.
     virtual Status send(const proto::Command& command, std::optional<uint32_t> group) = 0;
-    /// There is a new holder, errand or backlog.
+    /// There is a new holder, errand, backlog or round of policies.
     virtual void call_caretaker() = 0;
 
    protected:
@@ -57,6 +57,8 @@ class Queues {
   Status check_holder(uint64_t id) const;
   Status declare(const proto::Command& command, proto::Outcome& outcome);
   Status alter(Queue& queue, const proto::Definition& wanted);
+  void begin_policy_round(uint64_t digest);
+  void note_policies(uint64_t digest);
   Status wake(Queue& queue);
   Status delete_if(Queue& queue, const proto::Command::Delete& conditions);
   Status delete_queue(Queue& queue);

@@ -837,4 +837,38 @@ TEST_F(QueueStore, RecalledMessagesReturnToTheirPlacesUnmarked) {
   EXPECT_TRUE(news.deliveries(0).ends_recall() && !news.deliveries(0).cancels());
 }
 
+TEST_F(QueueStore, ADeclarationByOtherPoliciesKeepsTheRoundFromEnding) {
+  proto::Command begin, end;
+  begin.set_begin_policy_round(true);
+  begin.set_policies_digest(7);
+  must(begin);
+  end.set_end_policy_round(head().policy_round());
+  declare();
+  must(end);
+  EXPECT_TRUE(head().is_applying_policies());
+  end.set_end_policy_round(head().policy_round());
+  must(end);
+  proto::Command current = declaration("other", {});
+  current.set_policies_digest(7);
+  must(current);
+  EXPECT_FALSE(head().is_applying_policies());
+}
+
+TEST_F(QueueStore, TheTimesOfANewPolicyCountFromItsArrival) {
+  declare();
+  publish("ab");
+  group.pass(5000);
+  proto::Command alter = about("q");
+  alter.mutable_alter()->set_policy_definition("new");
+  alter.mutable_alter()->mutable_policy()->set_message_ttl_ms(1000);
+  alter.mutable_alter()->mutable_policy()->set_expires_ms(2000);
+  must(alter);
+  group.pass(999);
+  EXPECT_EQ(state()->ready(), 2U);
+  group.pass(2);
+  EXPECT_EQ(state()->ready(), 0U);
+  group.pass(1000);
+  EXPECT_FALSE(state());
+}
+
 }  // namespace asterism::queues::queues_test

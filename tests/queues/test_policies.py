@@ -1,0 +1,97 @@
+"""Policies of queues and exchanges."""
+
+import pika
+import pytest
+
+import aws
+from cluster import OTHER_PORT_OFFSET, Cluster, command, wait_until
+from queues import api, bodies, confirming, next_message, queue_command
+
+
+def put_policy(cluster, name, pattern, definition, vhost="/", **more):
+    return api(cluster, "PUT", "policies", vhost, name, body={"pattern": pattern, "definition": definition, **more})
+
+
+def test_a_policy_holds_for_existing_and_later_queues_until_it_is_deleted(cluster):
+    channel = confirming(cluster, 2)
+    channel.queue_declare("dropped")
+    channel.queue_declare("short-old")
+    channel.queue_declare("short-local", arguments={"x-queue-type": "local"})
+    for body in "abc":
+        channel.basic_publish("", "short-old", body)
+    definition = {"max-length": 2, "dead-letter-exchange": "", "dead-letter-routing-key": "dropped", "ha-mode": "all"}
+    assert [put_policy(cluster, "short", "^short-", definition).status_code for _ in range(2)] == [201, 204]
+    assert bodies(channel, "short-old") == [b"b", b"c"] and next_message(channel, "dropped")[2] == b"a"
+    assert api(cluster, "GET", "queues", "/", "short-local").json()["policy"] == "short"
+
+    channel.queue_declare("short-new", arguments={"x-max-length": 3})
+    for body in "abcd":
+        channel.basic_publish("", "short-new", body)
+    assert bodies(channel, "short-new") == [b"c", b"d"]
+    shown = api(cluster, "GET", "queues", "/", "short-new", node=1).json()
+    assert (shown["arguments"], shown["effective_policy_definition"]) == ({"x-max-length": 3}, definition)
+
+    assert [api(cluster, "DELETE", "policies", "/", "short").status_code for _ in range(2)] == [204, 404]
+    for body in "abcd":
+        channel.basic_publish("", "short-new", body)
+    assert bodies(channel, "short-new") == [b"b", b"c", b"d"]
+
+
+def test_the_command_sets_an_alternate_exchange(cluster):
+    channel = confirming(cluster, 1)
+    channel.exchange_declare("routed")
+    channel.queue_declare("unrouted")
+    channel.queue_bind("unrouted", "amq.fanout")
+    [policy] = queue_command(cluster, "policy", "set", "rest", r"^(?!amq\.)", "alternate-exchange=amq.fanout",
+                             "--apply-to", "exchanges", "--priority", -1)
+    assert policy == api(cluster, "GET", "policies", "/", "rest").json() and policy["priority"] == -1
+    assert policy in api(cluster, "GET", "definitions").json()["policies"]
+    assert "amq.fanout" in command("queue", "policy", "list", "--data", cluster.data).stdout
+    channel.basic_publish("routed", "nowhere", "kept", mandatory=True)
+    assert bodies(channel, "unrouted") == [b"kept"]
+    queue_command(cluster, "policy", "delete", "rest")
+    with pytest.raises(pika.exceptions.UnroutableError):
+        channel.basic_publish("routed", "nowhere", "lost", mandatory=True)
+
+
+def test_a_change_by_sqs_keeps_the_policy(cluster):
+    sqs = aws.client("sqs", cluster)
+    url = sqs.create_queue(QueueName="by-sqs")["QueueUrl"]
+    put_policy(cluster, "one", "^by-sqs$", {"max-length": 1})
+    sqs.set_queue_attributes(QueueUrl=url, Attributes={"VisibilityTimeout": "5"})
+    for body in "ab":
+        sqs.send_message(QueueUrl=url, MessageBody=body)
+    assert bodies(confirming(cluster), "by-sqs") == [b"b"]
+
+
+@pytest.mark.parametrize("pattern, definition, reason", [
+    ("(a)\\1", {"max-length": 1}, "pattern"), ("", {"max-lenght": 1}, "max-lenght"), ("", {"overflow": "spill"}, "drop-head")])
+def test_a_bad_policy_is_refused(cluster, pattern, definition, reason):
+    answer = put_policy(cluster, "bad", pattern, definition)
+    assert answer.status_code == 400 and reason in answer.json()["reason"]
+
+
+def test_a_backup_has_the_policies(cluster, tmp_path):
+    confirming(cluster).queue_declare("saved")
+    put_policy(cluster, "full", "^saved$", {"max-length": 0, "overflow": "reject-publish"})
+    api(cluster, "DELETE", "queues", "/", "short-local")
+    assert command("backup", tmp_path / "saved", "--data", cluster.data).returncode == 0
+    with Cluster(tmp_path / "other", nodes=1, port_offset=OTHER_PORT_OFFSET) as other:
+        assert command("restore", tmp_path / "saved", "--data", other.data).returncode == 0
+        assert api(other, "GET", "policies").json() == api(cluster, "GET", "policies").json()
+        with pytest.raises(pika.exceptions.NackError):
+            confirming(other).basic_publish("", "saved", "x")
+
+
+def test_a_policy_reaches_all_queues_although_a_node_is_killed(tmp_path):
+    with Cluster(tmp_path / "data", port_offset=OTHER_PORT_OFFSET) as cluster:
+        def policies():
+            answer = api(cluster, "GET", "queues")
+            return answer.ok and {queue["policy"] for queue in answer.json()}
+
+        api(cluster, "POST", "definitions", body={"queues": [{"name": f"q{number}"} for number in range(100)]})
+        cluster.kill(2)
+        wait_until(lambda: put_policy(cluster, "all", "", {"max-length": 1}).ok, 60, "a majority")
+        wait_until(lambda: policies() == {"all"}, 60, "the policy")
+        cluster.start(2)
+        wait_until(lambda: command("verify", "--data", cluster.data).returncode == 0, 60, "equal replicas")
