@@ -43,7 +43,7 @@ std::string words_for(const proto::QueueName& queue) { return "queue " + item_of
 std::string resting_name(const proto::QueueName& queue) { return queue.vhost() + '\0' + queue.name(); }
 
 bool has_dead_letters(const proto::Policy& policy) {
-  return policy.has_dead_letter_exchange() || !policy.redrive_queue().empty();
+  return policy.has_dead_letter_exchange() || !policy.redrive_queue().empty() || !policy.expiry_queue().empty();
 }
 
 /// A queue is saved before those that get its dead letters, so that none moves into a queue that is already saved.

@@ -125,6 +125,7 @@ json::object policy_json(BytesView vhost, const proto::NamedPolicy& policy) {
   object["apply-to"] = policy.apply_to();
   object["definition"] = arguments_json(policy.definition());
   object["priority"] = policy.priority();
+  if (policy.is_fallback()) object["fallback"] = true;
   return object;
 }
 
@@ -134,6 +135,7 @@ Result<proto::NamedPolicy> policy_in(Bytes name, const json::object& body) {
   policy.set_name(std::move(name));
   policy.set_pattern(members.text("pattern"));
   policy.set_apply_to(members.text("apply-to", "all"));
+  policy.set_is_fallback(members.flag("fallback"));
   TRY(FieldTable definition, FieldTable::decode(members.table("definition")));
   TRY_STATUS(members.status);
   definition.sort();

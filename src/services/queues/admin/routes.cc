@@ -135,7 +135,7 @@ std::vector<ServiceRoute> queue_routes(Broker& broker) {
       route("access-key", access_key_route, {{"role", text}}, {"SHOW ACCESS KEY", {"role"}}),
       route("policies", policies_route, {}),
       route("set-policy", set_policy_route,
-            {name, {"pattern", text}, {"apply-to", text}, {"priority"}, {"definition"}}),
+            {name, {"pattern", text}, {"apply-to", text}, {"priority"}, {"definition"}, {"fallback", flag}}),
       route("delete-policy", delete_policy_route, {name}),
       route("purge", purge_route, {name}),
       route("delete", delete_route, {name, {"if_empty", flag}}),

@@ -27,7 +27,7 @@ constexpr std::string_view repeatable_actions[] = {"list", "show", "declare", "p
 
 struct QueueOptions {
   std::string data = default_data_folder;
-  bool json = false, ack = false, if_empty = false;
+  bool json = false, ack = false, if_empty = false, fallback = false;
   std::optional<std::string> vhost, body;
   std::optional<uint64_t> count;
   std::string name, to, exchange;
@@ -73,7 +73,7 @@ Result<json::object> assignments(const std::vector<std::string>& words, std::str
     const std::string name = word.substr(0, equals);
     const bool is_long_integer =
         value.is_number() && !value.is_int64() && text.find_first_of(".eE") == std::string::npos;
-    const bool is_name = name.ends_with("-exchange") || name.ends_with("-routing-key");
+    const bool is_name = name.ends_with("-exchange") || name.ends_with("-routing-key") || name == "expiry-queue";
     object[name] = typed && !error && !is_long_integer && (!is_name || value.is_string()) ? value : json::value(text);
   }
   return object;
@@ -268,9 +268,11 @@ Status list_policies(const QueueOptions& options) {
   std::vector<std::vector<std::string>> rows{{"policy", "vhost", "pattern", "applies to", "priority", "definition"}};
   for (const json::value& each : policies) {
     const json::object& policy = each.as_object();
-    rows.push_back({text_member(policy, "name"), text_member(policy, "vhost"), text_member(policy, "pattern"),
-                    text_member(policy, "apply-to"), std::to_string(integer_member(policy, "priority")),
-                    printable(json::serialize(policy.at("definition")))});
+    rows.push_back(
+        {text_member(policy, "name"), text_member(policy, "vhost"), text_member(policy, "pattern"),
+         text_member(policy, "apply-to"),
+         std::to_string(integer_member(policy, "priority")) + (policy.contains("fallback") ? ", fallback" : ""),
+         printable(json::serialize(policy.at("definition")))});
   }
   print_columns(rows);
   return {};
@@ -282,6 +284,7 @@ Status set_policy(const QueueOptions& options) {
                        {"pattern", options.pattern},
                        {"apply-to", options.apply_to},
                        {"priority", options.priority}};
+  request["fallback"] = options.fallback;
   TRY(request["definition"], assignments(options.arguments, "a policy", true));
   TRY(const json::object policy, calls.ask("set-policy", std::move(request)));
   return calls.tell(policy, fmt::format("the policy {} is set", printable(options.name)));
@@ -317,6 +320,7 @@ void add_policy_options(CLI::App& set, QueueOptions& options) {
   set.add_option("--apply-to", options.apply_to,
                  "exchanges, queues, classic_queues, quorum_queues or jms_queues (all)");
   set.add_option("--priority", options.priority, "Of the policies that match, the highest counts (0)");
+  set.add_flag("--fallback", options.fallback, "Supply what a queue's arguments and its other policy leave open");
 }
 
 }  // namespace

@@ -37,6 +37,7 @@ constexpr PolicyWord policy_keys[] = {{"message-ttl", for_queues},
                                       {"dead-letter-exchange", for_queues},
                                       {"dead-letter-routing-key", for_queues},
                                       {"delivery-limit", for_quorum | for_jms},
+                                      {"expiry-queue", for_queues},
                                       {"alternate-exchange", for_queues},
                                       // These have no effect.
                                       {"consumer-timeout", for_queues},

@@ -129,11 +129,11 @@ std::vector<const Binding*> VirtualHost::bindings_to(BytesView destination, bool
   return found;
 }
 
-const NamedPolicy* VirtualHost::policy_for(NamedPolicy::Subject subject, BytesView name) const {
+const NamedPolicy* VirtualHost::policy_for(NamedPolicy::Subject subject, BytesView name, bool is_fallback) const {
   const NamedPolicy* best = nullptr;
   for (const auto& [each, policy] : policies) {
     if (best != nullptr && policy.stored.priority() <= best->stored.priority()) continue;
-    if (policy.is_for(subject, name)) best = &policy;
+    if (policy.stored.is_fallback() == is_fallback && policy.is_for(subject, name)) best = &policy;
   }
   return best;
 }

@@ -42,7 +42,7 @@ struct VirtualHost {
   std::vector<const Binding*> bindings_from(BytesView source) const;
   std::vector<const Binding*> bindings_to(BytesView destination, bool is_exchange) const;
   /// Of those that are for it, the one with the highest priority, and then the first name. Null if there is none.
-  const NamedPolicy* policy_for(NamedPolicy::Subject subject, BytesView name) const;
+  const NamedPolicy* policy_for(NamedPolicy::Subject subject, BytesView name, bool is_fallback = false) const;
   /// By its arguments, or else by its policy.
   std::optional<BytesView> alternate_for(const Exchange& exchange) const;
 

@@ -195,10 +195,15 @@ Status Queues::drop(Queue& queue, const Front& front, std::string_view reason) {
 
 Status Queues::dead_letter(Queue& queue, const proto::Place& place, std::string_view reason) {
   const proto::Policy& policy = queue.policy();
-  if (!policy.has_dead_letter_exchange()) return erase_message(queue.id(), place);
+  const bool goes_to_expiry_queue = reason == "expired" && !policy.expiry_queue().empty();
+  if (!goes_to_expiry_queue && !policy.has_dead_letter_exchange()) return erase_message(queue.id(), place);
   proto::Errand errand = errand_for(queue, place, reason);
-  errand.set_exchange(policy.dead_letter_exchange());
-  if (policy.has_dead_letter_routing_key()) errand.set_routing_key(policy.dead_letter_routing_key());
+  if (goes_to_expiry_queue) {
+    errand.set_routing_key(policy.expiry_queue());
+  } else {
+    errand.set_exchange(policy.dead_letter_exchange());
+    if (policy.has_dead_letter_routing_key()) errand.set_routing_key(policy.dead_letter_routing_key());
+  }
   return add_errand(errand);
 }
 

@@ -1,5 +1,7 @@
 #include "services/queues/store/named_policies.h"
 
+#include <fmt/ranges.h>
+
 #include "engine/base/utf8.h"
 #include "services/queues/limits.h"
 #include "services/queues/store/policy.h"
@@ -12,6 +14,9 @@ namespace {
 constexpr BytesView queue_policy_keys[] = {
     "message-ttl", "expires",        "max-length",           "max-length-bytes",
     "overflow",    "delivery-limit", "dead-letter-exchange", "dead-letter-routing-key"};
+
+constexpr BytesView fallback_keys[] = {"delivery-limit", "dead-letter-exchange", "dead-letter-routing-key",
+                                       "expiry-queue"};
 
 NamedPolicy::Subject subject_with(const FieldTable& arguments) {
   using enum NamedPolicy::Subject;
@@ -35,6 +40,22 @@ void merge_policy(const FieldTable& definition, FieldTable& arguments) {
   }
 }
 
+/// Adds the keys that neither the arguments nor the definition have. It never makes a queue delete messages: dead
+/// letters do not go to the queue itself, and a delivery limit needs a place for them.
+void add_fallback(FieldTable fallback, BytesView queue, const FieldTable& arguments, FieldTable& definition) {
+  const auto is_set = [&](BytesView key) {
+    return definition.find(key) != nullptr || arguments.find(Bytes("x-").append(key)) != nullptr;
+  };
+  const bool has_own_exchange = is_set("dead-letter-exchange");
+  const bool names_itself =
+      fallback.text("dead-letter-exchange").empty() && fallback.text("dead-letter-routing-key") == queue;
+  if (has_own_exchange || names_itself)
+    for (const BytesView key : {"dead-letter-exchange", "dead-letter-routing-key", "expiry-queue"}) fallback.erase(key);
+  if (!has_own_exchange && fallback.find("dead-letter-exchange") == nullptr) fallback.erase("delivery-limit");
+  for (auto& [key, value] : fallback.entries)
+    if (!is_set(key)) definition.set(key, std::move(value));
+}
+
 }  // namespace
 
 Status check_policy(const proto::NamedPolicy& policy) {
@@ -44,8 +65,13 @@ Status check_policy(const proto::NamedPolicy& policy) {
     return fail(ErrorCode::too_large, "the definition of a policy has at most {} KiB", arguments_bytes_max >> 10);
   TRY_STATUS(NamedPolicy::check(policy));
   TRY(const FieldTable definition, FieldTable::decode(policy.definition()));
-  if (const Field* alternate = definition.find("alternate-exchange"); alternate != nullptr && !alternate->text())
-    return fail(ErrorCode::invalid_argument, "'alternate-exchange' must be a string");
+  for (const auto& [key, value] : definition.entries) {
+    if ((key == "alternate-exchange" || key == "expiry-queue") &&
+        (!value.text() || value.content.size() > name_bytes_max))
+      return fail(ErrorCode::invalid_argument, "invalid '{}': it must be a string of at most 255 bytes", key);
+    if (policy.is_fallback() && std::ranges::count(fallback_keys, key) == 0)
+      return fail(ErrorCode::invalid_argument, "a fallback policy has only {}", fmt::join(fallback_keys, ", "));
+  }
   // One key at a time, so that the error names it. A routing key may be for an exchange that the queue names.
   for (const auto& [key, value] : definition.entries) {
     FieldTable arguments;
@@ -62,13 +88,20 @@ Status check_policy(const proto::NamedPolicy& policy) {
 Status apply_policies(const Topology& topology, proto::Definition& queue) {
   TRY(FieldTable arguments, FieldTable::decode(queue.arguments()));
   const Result<const VirtualHost*> host = topology.vhost(queue.queue().vhost());
-  const NamedPolicy* policy = host ? (*host)->policy_for(subject_with(arguments), queue.queue().name()) : nullptr;
-  const FieldTable definition = policy != nullptr ? policy->definition : FieldTable();
+  const Bytes& name = queue.queue().name();
+  const NamedPolicy* policy = host ? (*host)->policy_for(subject_with(arguments), name) : nullptr;
+  const NamedPolicy* fallback =
+      host ? (*host)->policy_for(subject_with(arguments), name, /*is_fallback=*/true) : nullptr;
+  FieldTable definition = policy != nullptr ? policy->definition : FieldTable();
+  if (fallback != nullptr) add_fallback(fallback->definition, name, arguments, definition);
+  if (policy == nullptr && !definition.entries.empty()) policy = fallback;
   merge_policy(definition, arguments);
   if (arguments.find("x-dead-letter-exchange") == nullptr) arguments.erase("x-dead-letter-routing-key");
   queue.set_policy_name(policy != nullptr ? policy->stored.name() : "");
   queue.set_policy_definition(definition.encode());
   TRY(*queue.mutable_policy(), policy_of(queue.queue(), arguments.encode()));
+  if (const BytesView target = definition.text("expiry-queue"); target != name)
+    queue.mutable_policy()->set_expiry_queue(Bytes(target));
   return {};
 }
 

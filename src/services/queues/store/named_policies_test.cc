@@ -73,6 +73,31 @@ TEST_F(Policies, AKeyOfAnotherTypeOfQueueKeepsThePolicyAway) {
   EXPECT_EQ(queue("q").policy_name(), "mirror");
 }
 
+TEST_F(Policies, AFallbackLimitsDeliveriesOnlyWhereDeadLettersHaveAPlace) {
+  proto::NamedPolicy fallback = named("fallback", "", 9, {{"delivery-limit", integer(20)}});
+  fallback.set_is_fallback(true);
+  set(fallback);
+  set(named("dead", "^orders", 0, {{"dead-letter-exchange", text("dead")}}));
+  EXPECT_EQ(queue("orders", {quorum}).policy().delivery_limit(), 20U);
+  EXPECT_EQ(queue("orders", {quorum, {"x-delivery-limit", integer(50)}}).policy().delivery_limit(), 50U);
+  EXPECT_FALSE(queue("orders").policy().has_delivery_limit());
+  EXPECT_FALSE(queue("other", {quorum}).policy().has_delivery_limit());
+}
+
+TEST_F(Policies, AFallbackLeavesOutItsTargetAndQueuesWithTheirOwnExchange) {
+  proto::NamedPolicy fallback = named("fallback", "", 0,
+                                      {{"delivery-limit", integer(9)},
+                                       {"dead-letter-exchange", text("")},
+                                       {"dead-letter-routing-key", text("DLQ")},
+                                       {"expiry-queue", text("old")}});
+  fallback.set_is_fallback(true);
+  set(fallback);
+  EXPECT_EQ(queue("q", {quorum}).policy().expiry_queue(), "old");
+  EXPECT_EQ(queue("DLQ", {quorum}).policy_definition(), "");
+  const proto::Policy own = queue("q", {quorum, {"x-dead-letter-exchange", text("own")}}).policy();
+  EXPECT_TRUE(!own.has_dead_letter_routing_key() && own.expiry_queue().empty() && own.delivery_limit() == 9);
+}
+
 TEST_F(Policies, UnknownKeysAndBadValuesAreRefused) {
   EXPECT_EQ(check_policy(named("p", "", 0, {{"expires", integer(0)}})).error().message,
             "invalid 'expires': it must be an integer from 1 to 315360000000");

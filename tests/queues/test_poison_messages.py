@@ -1,0 +1,26 @@
+"""Messages that return again and again."""
+
+import contextlib
+
+from proton import Message
+
+from queues import connect_amqp1, queue_command
+
+
+def test_the_documented_policy_of_artemis(cluster):
+    for name in "DLQ", "ExpiryQueue":
+        queue_command(cluster, "declare", name)
+    queue_command(cluster, "policy", "set", "artemis", "", "--fallback", "--apply-to", "jms_queues", "delivery-limit=9",
+                  "dead-letter-exchange=", "dead-letter-routing-key=DLQ", "expiry-queue=ExpiryQueue")
+    with contextlib.closing(connect_amqp1(cluster, 1)) as connection:
+        sender = connection.create_sender("jms-orders")
+        sender.send(Message("late", ttl=0.001))
+        assert connection.create_receiver("ExpiryQueue").receive(30).body == "late"
+        sender.send(Message("poison"))
+        receiver = connection.create_receiver("jms-orders")
+        for count in range(10):
+            assert receiver.receive(30).delivery_count == count
+            receiver.fetcher.unsettled[0].local.failed = True
+            receiver.release(delivered=True)
+        assert connection.create_receiver("DLQ").receive(30).body == "poison"
+    queue_command(cluster, "policy", "delete", "artemis")
