@@ -18,9 +18,12 @@ std::optional<Sender::Settlement> settlement_for(const Value& state) {
   if (state.type == Type::rejected) return Settle::REJECT;
   if (state.type == Type::released) return Settle::GIVE_BACK;
   if (state.type != Type::modified) return std::nullopt;
-  const Items fields = state.items();
-  const bool has_failed = fields[0].flag() == true, is_undeliverable_here = fields[1].flag() == true;
-  return is_undeliverable_here ? Settle::REJECT : has_failed ? Settle::REQUEUE : Settle::GIVE_BACK;
+  const bool has_failed = state.items()[0].flag() == true;
+  return has_failed ? Settle::REQUEUE : Settle::GIVE_BACK;
+}
+
+bool is_undeliverable_here(const Value& state) {
+  return state.type == Type::modified && state.items()[1].flag() == true;
 }
 
 Bytes disposition_of(bool as_receiver, uint32_t first, uint32_t last, Bytes state) {
@@ -50,7 +53,7 @@ Task<Status> Channel::take(const Frame& frame) {
     case Type::transfer:
       co_return co_await transfer(fields, frame.payload);
     case Type::disposition:
-      co_return disposition(fields);
+      co_return co_await disposition(fields);
     case Type::flow:
       co_return co_await flow(fields);
     case Type::attach:
@@ -177,31 +180,39 @@ void Channel::answer() {
   if (!shared.empty()) peer_.send(number_, disposition_of(true, first, last, std::move(shared)));
 }
 
-Status Channel::disposition(const Items& fields) {
+Task<Status> Channel::disposition(const Items& fields) {
   // What the client says of its own deliveries changes nothing.
-  if (fields[0].flag() != true) return {};
+  if (fields[0].flag() != true) co_return Status();
   const uint32_t first = fields[1].count().value_or(0), last = fields[2].count().value_or(first);
   const bool is_settled = fields[3].flag() == true, is_transactional = fields[4].type == Type::transactional_state;
-  std::optional<Sender::Settlement> kind = settlement_for(is_transactional ? fields[4].items()[1] : fields[4]);
-  if (!kind && !is_settled) return {};
+  const Value state = is_transactional ? fields[4].items()[1] : fields[4];
+  std::optional<Sender::Settlement> kind = settlement_for(state);
+  if (!kind && !is_settled) co_return Status();
   const auto transaction =
       is_transactional ? peer_.transactions.find(fields[4].items()[0].bytes().value_or("")) : peer_.transactions.end();
   if (!kind || (is_transactional && transaction == peer_.transactions.end())) kind = Settle::REQUEUE;
+  std::map<uint32_t, std::shared_ptr<OutgoingLink>> declining;  // by handle
   const auto settle_range = [&](uint32_t from, uint32_t through) {
     for (auto each = unsettled_.lower_bound(from); each != unsettled_.end() && each->first <= through;
          each = unsettled_.erase(each)) {
       const Unacknowledged& delivery = each->second.delivery;
-      if (transaction != peer_.transactions.end())
+      if (is_undeliverable_here(state)) {
+        const std::shared_ptr<OutgoingLink>& link = links_.at(each->second.handle).outgoing;
+        link->decline(delivery);
+        declining[each->second.handle] = link;
+      } else if (transaction != peer_.transactions.end()) {
         transaction->second.add(Transaction::Settlement{.delivery = delivery, .kind = *kind});
-      else
+      } else {
         peer_.session.sender().settle(*delivery.holder, delivery.number, *kind);
+      }
     }
   };
   // The numbers wrap around.
   settle_range(first, first <= last ? last : UINT32_MAX);
   if (first > last) settle_range(0, last);
   if (!is_settled && !is_transactional) owed_.push_back(disposition_of(false, first, last, Bytes(fields[4].encoded)));
-  return {};
+  for (const auto& [handle, link] : declining) CO_TRY_STATUS(co_await link->dead_letter_declined());
+  co_return Status();
 }
 
 void Channel::pay_settlements() {

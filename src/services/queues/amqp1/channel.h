@@ -57,7 +57,7 @@ class Channel {
   Task<Status> attach(const Items& fields);
   Task<Status> flow(const Items& fields);
   Task<Status> transfer(const Items& fields, BytesView payload);
-  Status disposition(const Items& fields);
+  Task<Status> disposition(const Items& fields);
   Task<Status> detach(const Items& fields);
   Link stop(uint32_t handle, bool is_orderly);
   Task<Status> end_link(uint32_t handle, bool is_closed);

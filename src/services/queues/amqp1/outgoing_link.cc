@@ -205,10 +205,27 @@ Task<Result<std::optional<OutgoingLink::Next>>> OutgoingLink::next() {
   co_return next;
 }
 
+void OutgoingLink::settle_declined(Sender::Settlement kind) {
+  for (const Unacknowledged& each : std::exchange(declined_, {}))
+    peer_.session.sender().settle(*each.holder, each.number, kind);
+}
+
+Task<Status> OutgoingLink::dead_letter_declined() {
+  const auto queue = co_await peer_.broker.groups.describe(queue_name(peer_.session.vhost(), queue_));
+  // The news of the deletion follows, and stops the link.
+  if (!queue && queue.error().code == ErrorCode::not_found) co_return Status();
+  CO_TRY_STATUS(queue);
+  const proto::Policy& policy = queue->definition().policy();
+  if (policy.has_dead_letter_exchange() || !policy.redrive_queue().empty())
+    settle_declined(proto::Command::Settle::REJECT);
+  co_return Status();
+}
+
 void OutgoingLink::stop(const std::function<void()>& requeue) {
   has_stopped_ = true;
   consumer_ = nullptr;
   inbox_.close(requeue);
+  settle_declined(proto::Command::Settle::REQUEUE);
 }
 
 Task<Status> OutgoingLink::detach(bool is_closed) {

@@ -28,6 +28,10 @@ class OutgoingLink {
   void finish_drain();
   /// None: ask has_work() again. Errors: not_found (the queue is deleted), unauthorized; the holder is lost.
   Task<Result<std::optional<Next>>> next();
+  /// The client does not want the message again on this link. So the link keeps it until it stops.
+  void decline(Unacknowledged delivery) { declined_.push_back(delivery); }
+  /// Rejects the declined messages if the queue has a place for dead letters. Errors: unavailable, timeout.
+  Task<Status> dead_letter_declined();
   /// `requeue` settles what the client has.
   void stop(const std::function<void()>& requeue);
   /// After stop(): deletes what ends with the link. `is_closed`: for good, which ends a durable subscription.
@@ -43,12 +47,14 @@ class OutgoingLink {
   Task<Result<Bytes>> unshared_queue(Bytes link_name, bool is_global, std::optional<Destination> source);
   Task<Status> consume(Bytes selector, bool is_exclusive);
   void raise_limit();
+  void settle_declined(Sender::Settlement kind);
 
   Peer& peer_;
   Inbox inbox_;
   Inbox::Consumer* consumer_ = nullptr;
   std::optional<Browser> browser_;
   Bytes queue_;
+  std::vector<Unacknowledged> declined_;  // they count towards unsettled_max
   bool is_temporary_ = false, is_durable_ = false, has_stopped_ = false;
   // Counted in deliveries of the group to the consumer.
   uint64_t sent_ = 0, limit_ = 0;
