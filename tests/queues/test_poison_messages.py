@@ -2,9 +2,11 @@
 
 import contextlib
 
+import pika
 from proton import Delivery, Message
 
-from queues import connect_amqp1, queue_command
+from cluster import command, wait_until
+from queues import confirming, connect_amqp1, next_message, queue_command, ready
 
 
 def test_the_documented_policy_of_artemis(cluster):
@@ -48,3 +50,18 @@ def test_a_message_that_is_undeliverable_at_a_link_stays_unless_it_can_be_a_dead
         queue_command(cluster, "policy", "set", "dead", "^declined$", "dead-letter-exchange=", "dead-letter-routing-key=given-up")
         decline(receiver)
         assert dead.receive(30).body == "poison"
+
+
+def test_status_names_a_message_that_has_returned_100_times(cluster):
+    def status():
+        return " ".join(command("status", "--data", cluster.data).stdout.split())
+
+    channel = confirming(cluster)
+    channel.queue_declare("looping")
+    channel.basic_publish("", "looping", "x", pika.BasicProperties(message_id="order-7"))
+    for _ in range(100):
+        channel.basic_nack(next_message(channel, "looping", auto_ack=False)[0].delivery_tag)
+    assert ready(channel, "looping") == 1
+    assert "the message 'order-7' in queue 'looping' of vhost '/' has returned 100 times" in status()
+    channel.queue_purge("looping")
+    wait_until(lambda: "order-7" not in status(), 30, "the end of the warning")

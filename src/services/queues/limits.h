@@ -13,7 +13,7 @@ inline constexpr FeatureLevel queues_feature_level = 13;
 inline constexpr FeatureLevel protocols_feature_level = 14;
 /// All that queue.proto marks with it.
 inline constexpr FeatureLevel waiting_copies_feature_level = 18, packs_feature_level = 18;
-inline constexpr FeatureLevel recalls_feature_level = 18, policies_feature_level = 18;
+inline constexpr FeatureLevel recalls_feature_level = 18, policies_feature_level = 18, poisons_feature_level = 18;
 
 namespace method {
 inline constexpr uint16_t groups = 700;
@@ -30,6 +30,9 @@ constexpr bool is_local_id(uint64_t queue) { return queue >= first_local_id; }
 inline constexpr size_t group_queues_max = 8192;
 inline constexpr size_t queue_consumers_max = 10'000;
 inline constexpr Duration deduplication_time = 5min, lease_max = 12h;
+/// `status` names a message that has returned so often.
+inline constexpr uint64_t poison_returns = 100;
+inline constexpr int group_poisons_max = 4;
 inline constexpr size_t vhosts_max = 1000;
 /// Of all exchanges and bindings: their names and arguments, and definition_weight for each.
 inline constexpr size_t topology_bytes_max = 24 << 20, definition_weight = 200;

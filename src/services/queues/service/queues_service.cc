@@ -5,6 +5,7 @@
 #include "engine/base/utf8.h"
 #include "engine/runtime/timeout.h"
 #include "front/clients/connections.h"
+#include "front/service/user_programs.h"
 #include "services/queues/admin/backup.h"
 #include "services/queues/admin/management.h"
 #include "services/queues/admin/routes.h"
@@ -39,7 +40,16 @@ Task<void> serve_stream(Broker& broker, std::unique_ptr<Stream> stream, decltype
   co_await ClientLink::finish(pipeline);
 }
 
-class QueueService final : public Service {
+std::string poison_warning(const proto::Poison& poison) {
+  const std::string id =
+      poison.message_id().empty() ? "a message" : fmt::format("the message '{}'", poison.message_id());
+  return to_utf8(
+      fmt::format("{} in queue '{}' of vhost '{}' has returned {} times: mend its consumer, or give the queue a "
+                  "delivery limit and a dead-letter exchange with asterism queue policy set",
+                  id, poison.queue().name(), poison.queue().vhost(), poison.returns()));
+}
+
+class QueueService final : public Service, public UserPrograms {
  public:
   explicit QueueService(ServiceContext context) : broker_(std::move(context)) {}
 
@@ -83,6 +93,22 @@ class QueueService final : public Service {
       messages += answer.head().messages();
     }
     co_return Holdings{.counts = {{"queues", queues}, {"messages", messages}}};
+  }
+
+  /// The consumers are programs of users, but no node runs them.
+  Task<void> hand_over(Instant) override { co_return; }
+
+  Task<std::vector<std::string>> failing(Instant deadline) override {
+    std::vector<std::string> warnings;
+    proto::Question question;
+    question.set_head(true);
+    for (const uint32_t group : broker_.groups.known()) {
+      if (!broker_.groups.check_home(group)) continue;
+      const Result<proto::Answer> answer = co_await broker_.groups.ask(group, question, deadline);
+      if (!answer) continue;  // the node reports groups without a majority
+      for (const proto::Poison& poison : answer->head().poisons()) warnings.push_back(poison_warning(poison));
+    }
+    co_return warnings;
   }
 
   Task<Status> report_cluster(MetricsPage& page, Instant) override {

@@ -2,6 +2,7 @@
 #include "engine/base/assert.h"
 #include "engine/base/proto_fields.h"
 #include "services/queues/defects.h"
+#include "services/queues/limits.h"
 #include "services/queues/store/policy.h"
 #include "services/queues/store/queues.h"
 
@@ -178,6 +179,7 @@ Status Queues::requeue(Queue& queue, const proto::Held& held, Settlement kind) {
   if (is_unseen) queue.state.set_delivered(queue.state.delivered() - 1);
   if (queue.policy().has_delivery_limit() && failures > queue.policy().delivery_limit())
     return dead_letter(queue, held.place(), "delivery_limit");
+  if (failures >= poison_returns) TRY_STATUS(note_poison(queue, held.place(), failures));
   count_ready(queue, +1, held.body_bytes());
   const Past past{.failures = failures,
                   .was_delivered = held.redelivered() || !is_unseen,
@@ -225,6 +227,7 @@ proto::Errand Queues::errand_for(const Queue& queue, const proto::Place& place, 
 }
 
 Status Queues::erase_message(uint64_t queue, const proto::Place& place) {
+  if (!records_.head().poisons().empty()) forget_poison(queue, place);
   records_.change_head().set_messages(records_.head().messages() - 1);
   return records_.messages().erase(Messages::Position::of(queue, place));
 }

@@ -132,6 +132,10 @@ class Queues {
   Status send_parked(uint32_t group);
   Status send_parked_after(Duration pause, uint32_t group);
 
+  // poisons.cc: messages that keep returning.
+  Status note_poison(const Queue& queue, const proto::Place& place, uint64_t returns);
+  void forget_poison(uint64_t queue, const proto::Place& place);
+
   // message_groups.cc
   using ChangeGroup = std::function<Status(proto::MessageGroup&)>;
   Status change_group(Queue& queue, const Bytes& name, const ChangeGroup& change);

@@ -871,4 +871,17 @@ TEST_F(QueueStore, TheTimesOfANewPolicyCountFromItsArrival) {
   EXPECT_FALSE(state());
 }
 
+TEST_F(QueueStore, AMessageIsNotedFromItsHundredthReturnUntilItIsDeleted) {
+  declare();
+  publish("a");
+  must(consumption("q", {first_holder, 1}, 1));
+  for (uint64_t delivery = 1; delivery <= poison_returns + 1; ++delivery) {
+    EXPECT_EQ(head().poisons_size(), delivery > poison_returns ? 1 : 0);
+    must(settlement(first_holder, Settle::REQUEUE, {delivery}));
+  }
+  EXPECT_EQ(head().poisons(0).returns(), poison_returns + 1);
+  must(settlement(first_holder, Settle::ACKNOWLEDGE, {poison_returns + 2}));
+  EXPECT_TRUE(head().poisons().empty());
+}
+
 }  // namespace asterism::queues::queues_test
