@@ -13,7 +13,8 @@ inline constexpr FeatureLevel queues_feature_level = 13;
 inline constexpr FeatureLevel protocols_feature_level = 14;
 /// All that queue.proto marks with it.
 inline constexpr FeatureLevel waiting_copies_feature_level = 18, packs_feature_level = 18;
-inline constexpr FeatureLevel recalls_feature_level = 18, policies_feature_level = 18, poisons_feature_level = 18;
+inline constexpr FeatureLevel recalls_feature_level = 18, policies_feature_level = 18, poisons_feature_level = 18,
+                              plugin_exchanges_feature_level = 18;
 
 namespace method {
 inline constexpr uint16_t groups = 700;
@@ -33,6 +34,8 @@ inline constexpr Duration deduplication_time = 5min, lease_max = 12h;
 /// `status` names a message that has returned so often.
 inline constexpr uint64_t poison_returns = 100;
 inline constexpr int group_poisons_max = 4;
+/// Of a binding of a consistent-hash exchange.
+inline constexpr uint32_t hash_weight_max = 1'000'000;
 inline constexpr size_t vhosts_max = 1000;
 /// Of all exchanges and bindings: their names and arguments, and definition_weight for each.
 inline constexpr size_t topology_bytes_max = 24 << 20, definition_weight = 200;

@@ -175,11 +175,13 @@ Status Caretaker::plan_dead_letter(const Records& records, uint64_t number, cons
               .replaces_routing_keys = errand.has_routing_key()},
              properties);
   Targets targets;
+  std::set<Bytes> delayed;
   const auto keys = properties.routing_keys(errand.has_routing_key() ? errand.routing_key() : message.routing_key);
   if (const auto host = exchanges_.topology().vhost(errand.queue().vhost()); host && keys)
-    targets = route(**host, errand.exchange(), *keys, &*properties.headers);
+    targets = route(**host, errand.exchange(), *keys, &*properties.headers, StoredMessage::in(value).encoded, &delayed);
 
   const Bytes encoded = properties.encode();
+  const std::optional<int64_t> delay_ms = take_delay_ms(properties);
   const bool may_park = member_.cluster.level() >= waiting_copies_feature_level;
   Bytes forwarded_to = errand.forwarded_to();
   for (auto target = targets.upper_bound(forwarded_to); target != targets.end(); ++target) {
@@ -190,7 +192,9 @@ Status Caretaker::plan_dead_letter(const Records& records, uint64_t number, cons
     step.mutable_forward()->set_may_park(may_park);
     if (may_park || exchanges_.topology().local_queue(step.forward().target()) != nullptr)
       step.mutable_forward()->set_group(groups_.group_of(step.forward().target()));
-    step.mutable_forward()->set_properties(encoded);
+    const bool is_delayed = delay_ms && delayed.contains(target->first);
+    step.mutable_forward()->set_properties(is_delayed ? properties.encode() : encoded);
+    if (is_delayed) step.mutable_forward()->set_due_us(errand.time_us() + *delay_ms * 1000);
     forwarded_to = target->first;
     round.bytes += value.size();
   }

@@ -30,6 +30,19 @@ std::unexpected<Error> is_default_exchange() {
   return fail(ErrorCode::unauthorized, "operation not permitted on the default exchange");
 }
 
+/// The message as the queues behind a delayed exchange get it.
+Result<Bytes> delayed_copy(BytesView encoded, const Clock& clock) {
+  TRY(Message message, Message::decode(encoded));
+  TRY(Properties properties, Properties::decode(message.properties));
+  const std::optional<int64_t> delay_ms = take_delay_ms(properties);
+  if (!delay_ms) return Bytes(encoded);
+  const Bytes rewritten = properties.encode();
+  message.properties = rewritten;
+  message.due_us = clock.wall_now().us + *delay_ms * 1000;
+  message.arrives_when_due = true;
+  return message.encode();
+}
+
 }  // namespace
 
 bool is_allowed(const std::optional<Principal>& user, Permission permission, std::string_view kind, BytesView vhost,
@@ -263,8 +276,7 @@ Task<Status> Session::change_topology(proto::TopologyChange change) {
 }
 
 Task<Status> Session::declare_exchange(proto::Exchange exchange) {
-  if (!Exchange::type_named(exchange.type()))
-    co_return fail(ErrorCode::invalid_argument, "unknown exchange type '{:.255}'", exchange.type());
+  CO_TRY_STATUS(Exchange::from(exchange));
   if (exchange.name().empty()) co_return is_default_exchange();
   CO_TRY_STATUS(check_name("exchange", exchange.name(), exchange.arguments()));
   CO_TRY_STATUS(check(Permission::create, exchange_resources, exchange.name()));
@@ -377,8 +389,10 @@ Task<Status> Session::publish(const Publication& publication, std::shared_ptr<Re
   ++receipt->open;
   CO_TRY_STATUS(co_await check_publish(publication));
   CO_TRY(const VirtualHost* host, broker_.exchanges.topology().vhost(vhost()));
+  std::set<Bytes> delayed;
   const Targets targets = route(*host, publication.exchange, publication.routing_keys,
-                                publication.headers ? &*publication.headers : nullptr);
+                                publication.headers ? &*publication.headers : nullptr, publication.message, &delayed);
+  CO_TRY(const Bytes later, delayed.empty() ? Bytes() : delayed_copy(publication.message, broker_.context.clock));
   ++broker_.published;
   for (const auto& [name, id] : targets) {
     if (id == 0 && DirectReplies::is_address(name)) {
@@ -387,7 +401,8 @@ Task<Status> Session::publish(const Publication& publication, std::shared_ptr<Re
       continue;
     }
     if (sender_.is_full()) CO_TRY_STATUS(co_await sender_.make_room());
-    sender_.enqueue(queue_name(vhost(), name, id), publication.message, receipt, is_admitted);
+    sender_.enqueue(queue_name(vhost(), name, id), delayed.contains(name) ? later : publication.message, receipt,
+                    is_admitted);
   }
   --receipt->open;
   co_return Status();

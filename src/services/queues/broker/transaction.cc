@@ -65,7 +65,7 @@ Task<Result<bool>> Transaction::admit() {
     CO_TRY(const VirtualHost* host, link_.broker.exchanges.topology().vhost(vhost));
     CO_TRY(const Message message, Message::decode(each.message));
     for (const auto& [name, id] :
-         route(*host, each.exchange, each.routing_keys, each.headers ? &*each.headers : nullptr)) {
+         route(*host, each.exchange, each.routing_keys, each.headers ? &*each.headers : nullptr, each.message)) {
       ++copies;
       if (id == 0 && DirectReplies::is_address(name)) continue;
       QueueShare& share = shares[name];

@@ -133,6 +133,7 @@ Bytes Message::encode() const {
   out.varint(due_us ? static_cast<uint64_t>(*due_us) + 1 : 0);
   out.varint(earlier_deliveries);
   for (const BytesView part : {group, deduplication_id, envelope}) out.sized(part);
+  if (arrives_when_due) out.u8(1);
   return bytes;
 }
 
@@ -159,10 +160,25 @@ Result<Message> Message::decode(BytesView bytes) {
     if (const uint64_t due = in.varint(); due > 0) message.due_us = std::min<uint64_t>(due - 1, INT64_MAX - 1);
     message.earlier_deliveries = in.varint();
     for (BytesView* part : {&message.group, &message.deduplication_id, &message.envelope}) *part = in.sized();
+    message.arrives_when_due = !in.failed() && !in.at_end() && in.u8() == 1;
   }
   if (in.failed() || std::max({message.exchange.size(), message.routing_key.size(), message.group.size()}) > UINT8_MAX)
     return fail(ErrorCode::corrupt, "a stored message is malformed");
   return message;
+}
+
+std::optional<int64_t> take_delay_ms(Properties& properties) {
+  const Field* header = properties.headers ? properties.headers->find("x-delay") : nullptr;
+  if (header == nullptr) return std::nullopt;
+  int64_t ms = header->integer().value_or(0);
+  if (const auto real = header->real(); real > 0 && real <= UINT32_MAX) ms = static_cast<int64_t>(*real);
+  if (const auto text = header->text()) std::from_chars(text->begin(), text->end(), ms);
+  if (ms <= 0 || ms > UINT32_MAX) return std::nullopt;
+  Field negated = Field::of_integer(-ms);
+  // Some clients take an integer of 64 bits for unsigned.
+  if (ms <= INT32_MAX) negated = {.type = 'I', .content = negated.content.substr(sizeof(int32_t))};
+  properties.headers->set("x-delay", std::move(negated));
+  return ms;
 }
 
 static std::vector<Field> deaths_in(const Properties& properties) {

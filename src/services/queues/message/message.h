@@ -74,6 +74,9 @@ struct Message {
   BytesView envelope{};
   static constexpr char amqp_1_envelope = 'A', sqs_envelope = 'S';
 
+  /// It counts as arriving when it is due, so its time to live begins then. Needs plugin_exchanges_feature_level.
+  bool arrives_when_due = false;
+
   bool is_of_version_2() const;
   /// For a message that goes from one queue to another, which must neither drop it as a duplicate nor delay it anew.
   void prepare_move();
@@ -81,6 +84,10 @@ struct Message {
   static Result<Message> decode(BytesView bytes);
   Bytes encode() const;
 };
+
+/// What a delayed exchange does with the header x-delay: returns its milliseconds, and negates it. None unless it is a
+/// number from 1 to 2^32 - 1, or the text of one.
+std::optional<int64_t> take_delay_ms(Properties& properties);
 
 /// Why a message has left its queue without an acknowledgement.
 struct Death {

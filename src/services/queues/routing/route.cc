@@ -1,10 +1,14 @@
 #include "services/queues/routing/route.h"
 
 #include <algorithm>
+#include <cmath>
 #include <optional>
 #include <ranges>
 #include <tuple>
 #include <utility>
+
+#include "engine/base/hash.h"
+#include "services/queues/message/message.h"
 
 namespace asterism::queues {
 
@@ -174,8 +178,33 @@ bool matches_headers(const FieldTable& wanted, const FieldTable* headers) {
   return needs_all;
 }
 
+/// Messages that lack the header or the property all have one value.
+Bytes hashed_value(const Exchange& exchange, std::span<const Bytes> keys, const FieldTable* headers,
+                   BytesView message) {
+  if (!exchange.hash_header.empty()) {
+    const Field* header = headers != nullptr ? headers->find(exchange.hash_header) : nullptr;
+    if (header == nullptr) return {};
+    return header->integer() ? std::to_string(*header->integer()) : header->content;
+  }
+  if (exchange.hash_property.empty()) return keys.empty() ? Bytes() : keys.front();
+  const Properties properties =
+      Properties::decode(Message::decode(message).value_or(Message()).properties).value_or(Properties());
+  if (exchange.hash_property == "timestamp") return std::to_string(properties.timestamp.value_or(0));
+  return (exchange.hash_property == "message_id" ? properties.message_id : properties.correlation_id).value_or("");
+}
+
+/// Weighted rendezvous hashing: a binding that comes or goes takes or gives up its own share, and moves no other value.
+Matches match_hash(const Matches& bindings, BytesView value) {
+  const uint64_t seed = xxh3(value);
+  const auto score = [seed](const Binding* binding) {
+    const double uniform = (static_cast<double>(xxh3(binding->destination, seed) >> 12) + 0.5) * 0x1p-52;
+    return binding->hash_weight() / -std::log(uniform);
+  };
+  return bindings.empty() ? Matches() : Matches{std::ranges::max(bindings, {}, score)};
+}
+
 Matches match(const VirtualHost& host, const Exchange& exchange, std::span<const Bytes> keys, const FieldTable* headers,
-              std::optional<TopicSearch>& topics) {
+              BytesView message, std::optional<TopicSearch>& topics) {
   const Bytes& source = exchange.definition.name();
   Matches matches;
   switch (exchange.type) {
@@ -193,13 +222,17 @@ Matches match(const VirtualHost& host, const Exchange& exchange, std::span<const
       matches = host.bindings_from(source);
       std::erase_if(matches, [&](const Binding* each) { return !matches_headers(each->decoded_arguments, headers); });
       break;
+    case Exchange::Type::consistent_hash:
+      matches = match_hash(host.bindings_from(source), hashed_value(exchange, keys, headers, message));
+      break;
   }
   return matches;
 }
 
 }  // namespace
 
-Targets route(const VirtualHost& host, BytesView exchange, std::span<const Bytes> keys, const FieldTable* headers) {
+Targets route(const VirtualHost& host, BytesView exchange, std::span<const Bytes> keys, const FieldTable* headers,
+              BytesView message, std::set<Bytes>* delayed) {
   std::vector<Bytes> distinct;
   if (keys.size() > 1) {
     const std::set<BytesView> sorted(keys.begin(), keys.end());
@@ -208,25 +241,32 @@ Targets route(const VirtualHost& host, BytesView exchange, std::span<const Bytes
   }
   std::optional<TopicSearch> topics;
   Targets targets;
-  std::vector<BytesView> waiting{exchange};
+  struct Step {
+    BytesView exchange;
+    bool is_delayed = false;
+  };
+  std::vector<Step> waiting{{.exchange = exchange}};
   std::set<BytesView> passed;
   while (!waiting.empty()) {
-    const BytesView name = waiting.back();
+    auto [name, is_delayed] = waiting.back();
     waiting.pop_back();
     const Exchange* next = host.exchange(name);
     if (next == nullptr || !passed.insert(name).second) continue;
+    is_delayed = delayed != nullptr && (is_delayed || next->is_delayed);
     if (name.empty()) {
       for (const Bytes& key : keys) targets[key] = 0;
+      if (is_delayed) delayed->insert(keys.begin(), keys.end());
       continue;
     }
-    const Matches matches = match(host, *next, keys, headers, topics);
+    const Matches matches = match(host, *next, keys, headers, message, topics);
     if (const auto alternate = matches.empty() ? host.alternate_for(*next) : std::nullopt)
-      waiting.push_back(*alternate);
+      waiting.emplace_back(*alternate, is_delayed);
     for (const Binding* binding : matches) {
       if (binding->to_exchange) {
-        waiting.emplace_back(binding->destination);
+        waiting.emplace_back(binding->destination, is_delayed);
         continue;
       }
+      if (is_delayed) delayed->insert(binding->destination);
       // A binding to an earlier queue of the name stays for a moment.
       uint64_t& id = targets.try_emplace(binding->destination, binding->queue_id).first->second;
       if (id != 0) id = std::max(id, binding->queue_id);

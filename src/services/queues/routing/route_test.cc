@@ -204,4 +204,32 @@ TEST_F(Routing, ASnapshotIsEmptyUntilAChangeAndThenHasEverything) {
   EXPECT_EQ(host().bindings_to("q", false).at(0)->queue_id, 7u);
 }
 
+TEST_F(Routing, AConsistentHashFollowsTheWeightsAndMovesOnlyANewQueuesShare) {
+  ASSERT_TRUE(declare("hash", "x-consistent-hash"));
+  bind({.source = "hash", .key = "1", .destination = "a"});
+  bind({.source = "hash", .key = "3", .destination = "b"});
+  std::vector<std::string> before(4000);
+  for (size_t key = 0; key < before.size(); ++key) before[key] = queues_for("hash", std::to_string(key));
+  EXPECT_NEAR(std::ranges::count(before, "a"), 1000, 100);
+  bind({.source = "hash", .key = "4", .destination = "c"});
+  int moved = 0;
+  for (size_t key = 0; key < before.size(); ++key) {
+    const std::string now = queues_for("hash", std::to_string(key));
+    ASSERT_TRUE(now == before[key] || now == "c") << key;
+    moved += now == "c" ? 1 : 0;
+  }
+  EXPECT_NEAR(moved, 2000, 100);
+}
+
+TEST_F(Routing, OnlyQueuesBehindADelayedExchangeAreDelayed) {
+  ASSERT_TRUE(declare("later", "x-delayed-message", {.entries = {{"x-delayed-type", Field::of_text("topic")}}}));
+  bind({.source = "amq.fanout", .to_exchange = true, .destination = "later"});
+  bind({.source = "amq.fanout", .destination = "now"});
+  bind({.source = "later", .key = "a.*", .destination = "then"});
+  const Bytes key = "a.b";
+  std::set<Bytes> delayed;
+  EXPECT_EQ(route(host(), "amq.fanout", {&key, 1}, nullptr, {}, &delayed).size(), 2U);
+  EXPECT_EQ(delayed, std::set<Bytes>{"then"});
+}
+
 }  // namespace asterism::queues::route_test

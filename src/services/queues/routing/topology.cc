@@ -1,5 +1,6 @@
 #include "services/queues/routing/topology.h"
 
+#include <charconv>
 #include <tuple>
 
 #include "engine/base/hash.h"
@@ -94,12 +95,40 @@ bool Binding::operator<(const Binding& other) const {
          std::tie(other.source, other.key, other.to_exchange, other.destination, other.arguments);
 }
 
-std::optional<Exchange::Type> Exchange::type_named(BytesView name) {
+uint32_t Binding::hash_weight() const {
+  uint32_t weight = 0;
+  const auto [end, error] = std::from_chars(key.data(), key.data() + key.size(), weight);
+  return error == std::errc() && end == key.data() + key.size() && weight <= hash_weight_max ? weight : 0;
+}
+
+static std::optional<Exchange::Type> exchange_type_named(BytesView name) {
+  using Type = Exchange::Type;
   if (name == "direct") return Type::direct;
   if (name == "fanout") return Type::fanout;
   if (name == "topic") return Type::topic;
   if (name == "headers") return Type::headers;
+  if (name == Exchange::consistent_hash_type) return Type::consistent_hash;
   return std::nullopt;
+}
+
+Result<Exchange> Exchange::from(const proto::Exchange& definition) {
+  const FieldTable arguments = FieldTable::decode(definition.arguments()).value_or(FieldTable());
+  Exchange exchange{
+      .definition = definition, .is_delayed = definition.type() == delayed_type, .alternate = alternate_of(definition)};
+  const auto type = exchange_type_named(exchange.is_delayed ? arguments.text("x-delayed-type") : definition.type());
+  if (!type && exchange.is_delayed)
+    return fail(ErrorCode::invalid_argument, "Invalid argument, 'x-delayed-type' must be an existing exchange type");
+  if (!type) return fail(ErrorCode::invalid_argument, "unknown exchange type '{:.255}'", definition.type());
+  exchange.type = *type;
+  if (type != Type::consistent_hash) return exchange;
+  exchange.hash_header = arguments.text("hash-header");
+  exchange.hash_property = arguments.text("hash-property");
+  if (!exchange.hash_header.empty() && !exchange.hash_property.empty())
+    return fail(ErrorCode::invalid_argument, "hash-header and hash-property are mutually exclusive");
+  constexpr BytesView properties[] = {"", "message_id", "correlation_id", "timestamp"};
+  if (std::ranges::count(properties, exchange.hash_property) == 0)
+    return fail(ErrorCode::invalid_argument, "hash-property must be message_id, correlation_id or timestamp");
+  return exchange;
 }
 
 bool VirtualHost::ByDestination::operator()(const Binding* a, const Binding* b) const {
@@ -198,6 +227,8 @@ Result<bool> Topology::needs_binding(BytesView vhost_name, const VirtualHost& ho
   if (wanted.to_exchange() && host.exchange(wanted.destination()) == nullptr)
     return no_such("exchange", wanted.destination(), vhost_name);
   const Binding binding = Binding::from(wanted);
+  if (host.exchange(wanted.source())->type == Exchange::Type::consistent_hash && binding.hash_weight() == 0)
+    return fail(ErrorCode::invalid_argument, "The binding key must be an integer from 1 to {}", hash_weight_max);
   if (const auto found = host.bindings.find(binding); found != host.bindings.end())
     return found->queue_id < binding.queue_id;
   TRY_STATUS(check_room(weight_of(binding)));
@@ -296,9 +327,7 @@ VirtualHost& Topology::add_vhost(const Bytes& name) {
 }
 
 void Topology::add_exchange(VirtualHost& host, const proto::Exchange& definition) {
-  Exchange exchange{.definition = definition,
-                    .type = Exchange::type_named(definition.type()).value_or(Exchange::Type::direct),
-                    .alternate = alternate_of(definition)};
+  Exchange exchange = Exchange::from(definition).value_or(Exchange{.definition = definition});
   if (host.exchanges.try_emplace(definition.name(), std::move(exchange)).second) bytes_ += weight_of(definition);
 }
 

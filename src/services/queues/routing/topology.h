@@ -20,16 +20,24 @@ struct Binding {
 
   static Binding from(const proto::Binding& stored);
   proto::Binding to_proto() const;
+  /// The key as a consistent-hash exchange reads it. 0 unless it is a number from 1 to hash_weight_max.
+  uint32_t hash_weight() const;
   bool operator<(const Binding& other) const;
 };
 
 struct Exchange {
-  enum class Type : uint8_t { direct, fanout, topic, headers };
-  static std::optional<Type> type_named(BytesView name);
+  enum class Type : uint8_t { direct, fanout, topic, headers, consistent_hash };
+  static constexpr BytesView delayed_type = "x-delayed-message", consistent_hash_type = "x-consistent-hash";
+
+  /// Errors: invalid_argument, for the type and its arguments.
+  static Result<Exchange> from(const proto::Exchange& definition);
 
   proto::Exchange definition;
-  Type type = Type::direct;
+  Type type = Type::direct;  // of a delayed exchange: its x-delayed-type
+  bool is_delayed = false;
   std::optional<Bytes> alternate{};
+  /// What a consistent-hash exchange hashes in place of the routing key. One at most is not empty.
+  Bytes hash_header{}, hash_property{};
 };
 
 struct VirtualHost {

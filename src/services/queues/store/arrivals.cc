@@ -62,6 +62,7 @@ Status Queues::admit(Queue& queue, const proto::Command::Enqueue& command, int i
     queue.state.set_last_arrival_us(arrival_us);
   }
   if (!is_refused && !message.deduplication_id.empty()) TRY_STATUS(note_original(queue, message, arrival_us, outcome));
+  if (message.arrives_when_due) arrival_us = std::max(arrival_us, message.due_us.value_or(0));
   Bytes value = encode_number(arrival_us).append(encoded);
   records_.change_head().set_messages(records_.head().messages() + 1);
   if (is_refused) {

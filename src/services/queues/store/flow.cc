@@ -258,6 +258,10 @@ Status Queues::forward(const proto::Command::Forward& step) {
   message.ttl_ms.reset();
   message.prepare_move();
   message.earlier_deliveries = errand.deliveries();
+  if (step.has_due_us()) {
+    message.due_us = step.due_us();
+    message.arrives_when_due = true;
+  }
   proto::Command arrival;
   *arrival.mutable_queue() = step.target();
   arrival.mutable_enqueue()->add_messages(message.encode());

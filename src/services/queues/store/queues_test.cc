@@ -884,4 +884,13 @@ TEST_F(QueueStore, AMessageIsNotedFromItsHundredthReturnUntilItIsDeleted) {
   EXPECT_TRUE(head().poisons().empty());
 }
 
+TEST_F(QueueStore, TheTimeToLiveOfAMessageFromADelayedExchangeBeginsWhenItIsDue) {
+  declare({.entries = {number("x-message-ttl", 100)}});
+  publish("a", {.due_us = 2'000'000, .arrives_when_due = true});
+  group.pass(1099);
+  EXPECT_EQ(state()->ready(), 1U);
+  group.pass(2);
+  EXPECT_EQ(state()->ready(), 0U);
+}
+
 }  // namespace asterism::queues::queues_test
