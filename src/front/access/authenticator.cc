@@ -1,6 +1,7 @@
 #include "front/access/authenticator.h"
 
 #include "engine/runtime/io.h"
+#include "front/access/imported_password.h"
 
 namespace asterism {
 namespace {
@@ -57,7 +58,7 @@ Task<Status> Authenticator::check(const std::string& name, std::string password,
   const bool login = role != nullptr && role->login;
   auto fits = std::make_shared<bool>(false);
   auto compare = [verifier = known ? *role->password : nobody_, password = std::move(password), fits] {
-    *fits = password_fits(verifier, password);
+    *fits = own_or_imported_password_fits(verifier, password);
     return Status();
   };
   CO_TRY_STATUS(co_await run(std::move(compare), std::move(client_gone)));
