@@ -4,7 +4,6 @@
 
 #include "engine/base/base64.h"
 #include "engine/base/utf8.h"
-#include "engine/runtime/slices.h"
 #include "front/access/resource_pattern.h"
 #include "services/queues/settings.h"
 #include "services/queues/store/named_policies.h"
@@ -58,7 +57,7 @@ Task<Status> Admin::refresh(BytesView vhost) {
 }
 
 Status Admin::check_superuser() const {
-  if (!user_ || user_->rights().superuser) return {};
+  if (is_superuser()) return {};
   return fail(ErrorCode::unauthorized, "only a superuser adds and deletes virtual hosts");
 }
 
@@ -125,10 +124,15 @@ Task<Result<aws::AccessKey>> Admin::access_key(std::string role) {
   co_return fail(ErrorCode::not_found, "there is no role '{}' that logs in with a password", role);
 }
 
-Task<Status> Admin::add_vhost(Bytes name) {
-  CO_TRY_STATUS(check_superuser());
+Status Admin::check_new_vhost(BytesView name) const {
+  TRY_STATUS(check_superuser());
   if (name.empty() || name.size() > name_bytes_max || name.contains('\0') || !is_utf8(name))
-    co_return fail(ErrorCode::invalid_argument, "the name of a virtual host is UTF-8 of 1 to 255 bytes, without NUL");
+    return fail(ErrorCode::invalid_argument, "the name of a virtual host is UTF-8 of 1 to 255 bytes, without NUL");
+  return {};
+}
+
+Task<Status> Admin::add_vhost(Bytes name) {
+  CO_TRY_STATUS(check_new_vhost(name));
   proto::TopologyChange change;
   change.set_vhost(std::move(name));
   change.set_add_vhost(true);
@@ -156,20 +160,25 @@ Task<Status> Admin::delete_vhost(Bytes name) {
   co_return co_await delete_queues(std::move(name));
 }
 
-Task<Status> Admin::declare_queue(Bytes vhost, Bytes name, const json::object& body) {
+Result<QueueDeclaration> queue_from_json(Bytes name, const json::object& body) {
   JsonMembers members(body);
   QueueDeclaration declaration{.name = std::move(name),
                                .durable = members.flag("durable"),
                                .auto_delete = members.flag("auto_delete"),
                                .arguments = members.table("arguments")};
-  CO_TRY_STATUS(members.status);
-  if (declaration.name.empty()) co_return fail(ErrorCode::invalid_argument, "a queue needs a name");
+  TRY_STATUS(members.status);
+  if (declaration.name.empty()) return fail(ErrorCode::invalid_argument, "a queue needs a name");
+  return declaration;
+}
+
+Task<Status> Admin::declare_queue(Bytes vhost, Bytes name, const json::object& body) {
+  CO_TRY(QueueDeclaration declaration, queue_from_json(std::move(name), body));
   Session session = session_in(vhost);
   CO_TRY_STATUS(co_await session.declare_queue(std::move(declaration)));
   co_return Status();
 }
 
-Task<Status> Admin::declare_exchange(Bytes vhost, Bytes name, const json::object& body) {
+Result<proto::Exchange> exchange_from_json(Bytes name, const json::object& body) {
   JsonMembers members(body);
   proto::Exchange exchange;
   exchange.set_name(std::move(name));
@@ -178,7 +187,12 @@ Task<Status> Admin::declare_exchange(Bytes vhost, Bytes name, const json::object
   exchange.set_auto_delete(members.flag("auto_delete"));
   exchange.set_internal(members.flag("internal"));
   exchange.set_arguments(members.table("arguments"));
-  CO_TRY_STATUS(members.status);
+  TRY_STATUS(members.status);
+  return exchange;
+}
+
+Task<Status> Admin::declare_exchange(Bytes vhost, Bytes name, const json::object& body) {
+  CO_TRY(proto::Exchange exchange, exchange_from_json(std::move(name), body));
   Session session = session_in(vhost);
   co_return co_await session.declare_exchange(std::move(exchange));
 }
@@ -336,46 +350,6 @@ Task<Result<json::object>> Admin::definitions(Bytes vhost) {
   file["exchanges"] = std::move(own_exchanges);
   file["bindings"] = std::move(its_bindings);
   co_return file;
-}
-
-Task<Status> Admin::import(Bytes vhost, const json::object& definitions) {
-  JsonMembers file(definitions);
-  const auto hosts = file.list("vhosts"), its_queues = file.list("queues");
-  const auto its_exchanges = file.list("exchanges"), its_bindings = file.list("bindings");
-  const auto its_policies = file.list("policies");
-  if (!file.list("parameters").empty())
-    co_return fail(ErrorCode::unsupported, "shovels and federation are not supported: remove 'parameters'");
-  CO_TRY_STATUS(file.status);
-  const auto text = [](const json::object* object, std::string_view name) { return JsonMembers(*object).text(name); };
-  const auto host_of = [&](const json::object* object) {
-    return vhost.empty() ? JsonMembers(*object).text("vhost", Topology::default_vhost) : vhost;
-  };
-  CO_TRY_STATUS(co_await refresh(vhost));
-  Slicer slicer;  // what is there already, or left out, is not waited for
-  for (const json::object* each : hosts) {
-    co_await slicer.after_item();
-    if (vhost.empty() && !topology().vhost(text(each, "name"))) CO_TRY_STATUS(co_await add_vhost(text(each, "name")));
-  }
-  for (const json::object* each : its_exchanges) {
-    co_await slicer.after_item();
-    if (!text(each, "name").starts_with("amq.") && !text(each, "name").empty())
-      CO_TRY_STATUS(co_await declare_exchange(host_of(each), text(each, "name"), *each));
-  }
-  for (const json::object* each : its_queues)
-    CO_TRY_STATUS(co_await declare_queue(host_of(each), text(each, "name"), *each));
-  for (const json::object* each : its_bindings) {
-    co_await slicer.after_item();
-    proto::Binding binding;
-    binding.set_source(text(each, "source"));
-    binding.set_destination(text(each, "destination"));
-    binding.set_to_exchange(text(each, "destination_type") == "exchange");
-    if (!binding.source().empty()) CO_TRY_STATUS(co_await bind(host_of(each), std::move(binding), *each));
-  }
-  for (const json::object* each : its_policies) {
-    CO_TRY(proto::NamedPolicy policy, policy_in(text(each, "name"), *each));
-    CO_TRY_STATUS(co_await set_policy(host_of(each), std::move(policy)));
-  }
-  co_return Status();
 }
 
 }  // namespace asterism::queues

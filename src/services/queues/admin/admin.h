@@ -7,6 +7,10 @@
 
 namespace asterism::queues {
 
+/// Errors of both: invalid_argument.
+Result<QueueDeclaration> queue_from_json(Bytes name, const json::object& body);
+Result<proto::Exchange> exchange_from_json(Bytes name, const json::object& body);
+
 /// For one request. Bodies and answers are those of RabbitMQ's management API. Lists have what the user has any
 /// permission for; an empty `vhost` stands for all. Errors: those of Session.
 class Admin {
@@ -17,6 +21,11 @@ class Admin {
 
   Session session_in(BytesView vhost) const {
     return {broker_, {.vhost = Bytes(vhost), .user = user_, .from = from_, .is_operator = true}};
+  }
+  Broker& broker() const { return broker_; }
+  bool is_superuser() const { return !user_ || user_->rights().superuser; }
+  AuditedAct audit(std::string what) const {
+    return {broker_.context.audit, role_name(user_), from_.value_or(Address()), std::move(what)};
   }
   const Topology& topology() const { return broker_.exchanges.topology(); }
   /// Before topology() and the lists are read. Errors also: not_found.
@@ -38,6 +47,7 @@ class Admin {
   Task<Result<aws::AccessKey>> access_key(std::string role);
 
   /// For superusers.
+  Status check_new_vhost(BytesView name) const;
   Task<Status> add_vhost(Bytes name);
   Task<Status> delete_vhost(Bytes name);
   Task<Status> declare_queue(Bytes vhost, Bytes name, const json::object& body);
@@ -58,8 +68,6 @@ class Admin {
   Task<Result<uint64_t>> move(Bytes vhost, Bytes from, Bytes to, uint64_t most);
 
   Task<Result<json::object>> definitions(Bytes vhost);
-  /// Creates what is missing, in the order of the file. Users and permissions are left to the cluster's own.
-  Task<Status> import(Bytes vhost, const json::object& definitions);
 
  private:
   Status check_superuser() const;

@@ -113,6 +113,7 @@ Task<Status> QueueBackup::save(std::string, BackupWriter& out) {
       if (binding.to_exchange || saved.contains(key::name(queue_name(name, binding.destination))))
         (*snapshot.add_bindings() = binding.to_proto()).clear_queue_id();
     for (const auto& [each, policy] : host.policies) *snapshot.add_policies() = policy.stored;
+    for (const auto& [each, patterns] : host.role_patterns) *snapshot.add_role_patterns() = patterns.stored;
     hosts.push_back(snapshot.SerializeAsString());
   }
   CO_TRY_STATUS(co_await out.add(topology_item, ""));
@@ -315,6 +316,13 @@ Task<Status> QueueBackup::restore_vhost(proto::VhostSnapshot saved, bool replace
   for (const proto::Binding& binding : saved.bindings())
     if (const Status bound = co_await session.bind(binding); !bound && bound.error().code != ErrorCode::not_found)
       co_return bound;
+  for (const proto::RolePatterns& patterns : saved.role_patterns()) {
+    CO_TRY(const VirtualHost* host, admin_.topology().vhost(saved.name()));
+    if (host->role_patterns.contains(patterns.role()) && !replace) continue;
+    proto::TopologyChange change;
+    *change.mutable_set_patterns() = patterns;
+    CO_TRY_STATUS(co_await session.change_topology(std::move(change)));
+  }
   co_return co_await restore_policies(saved, replace);
 }
 

@@ -6,7 +6,7 @@
 #include "front/access/over_limit.h"
 #include "front/service/json_body.h"
 #include "front/service/json_router.h"
-#include "services/queues/admin/admin.h"
+#include "services/queues/admin/definitions.h"
 #include "services/queues/settings.h"
 
 namespace asterism::queues {
@@ -158,10 +158,6 @@ class ManagementCall {
     co_return without_body(204);
   }
 
-  AuditedAct audit(std::string what) const {
-    return {broker_.context.audit, role_name(user_), request_.from, std::move(what)};
-  }
-
   Task<Result<const VirtualHost*>> fresh_host() {
     CO_TRY_STATUS(co_await admin_.refresh(""));
     co_return admin_.topology().vhost(vhost());
@@ -259,12 +255,12 @@ class ManagementCall {
     }
     if (is(put, {"vhosts", "*"})) {
       const int status = admin_.topology().vhost(vhost()) ? 204 : 201;
-      AuditedAct act = audit("ADD VHOST " + vhost());
+      AuditedAct act = admin_.audit("ADD VHOST " + vhost());
       CO_TRY_STATUS(act.end(co_await admin_.add_vhost(vhost())));
       co_return without_body(status);
     }
     if (!is(delete_, {"vhosts", "*"})) co_return unknown();
-    AuditedAct act = audit("DELETE VHOST " + vhost());
+    AuditedAct act = admin_.audit("DELETE VHOST " + vhost());
     CO_TRY_STATUS(act.end(co_await admin_.delete_vhost(vhost())));
     co_return without_body(204);
   }
@@ -329,9 +325,12 @@ class ManagementCall {
       co_return with_json(file);
     }
     if (!is(post, {"definitions"}) && !is(post, {"definitions", "*"})) co_return unknown();
-    AuditedAct act = audit("IMPORT DEFINITIONS OF QUEUES");
-    CO_TRY_STATUS(act.end(co_await admin_.import(vhost(), body_)));
-    co_return without_body(204);
+    CO_TRY(const ImportReport report,
+           co_await import_definitions(admin_, body_, {.vhost = vhost(), .request_time = management_limit}));
+    if (report.problems.empty()) co_return without_body(204);
+    std::string all;
+    for (const Error& each : report.problems) all += (all.empty() ? "" : "\n") + each.message;
+    co_return fail(report.problems.front().code, "{}", all);
   }
 
   Broker& broker_;

@@ -2,8 +2,9 @@
 
 #include <boost/json.hpp>
 
+#include "engine/base/utf8.h"
 #include "front/service/json_router.h"
-#include "services/queues/admin/admin.h"
+#include "services/queues/admin/definitions.h"
 
 namespace asterism::queues {
 
@@ -104,6 +105,22 @@ RouteAnswer delete_policy_route(Admin& admin, JsonCall& call) {
   co_return json::object{{"deleted", call.text("name")}};
 }
 
+RouteAnswer export_route(Admin& admin, JsonCall& call) { return admin.definitions(call.text("vhost")); }
+
+RouteAnswer import_route(Admin& admin, JsonCall& call) {
+  const json::object* file = call.body["definitions"].if_object();
+  if (file == nullptr) co_return fail(ErrorCode::invalid_argument, "the definitions are no JSON object");
+  CO_TRY(const ImportReport report,
+         co_await import_definitions(admin, *file, {.vhost = call.text("vhost"), .sets_delivery_limit = true}));
+  json::array problems, notes;
+  for (const Error& each : report.problems) problems.emplace_back(to_utf8(each.message));
+  for (const std::string& each : report.notes) notes.emplace_back(to_utf8(each));
+  json::object answer{{"changes", report.changes}};
+  answer["problems"] = std::move(problems);
+  answer["notes"] = std::move(notes);
+  co_return answer;
+}
+
 RouteAnswer access_key_route(Admin& admin, JsonCall& call) {
   CO_TRY(const aws::AccessKey key, co_await admin.access_key(call.text("role")));
   co_return json::object{{"Version", 1}, {"AccessKeyId", key.id}, {"SecretAccessKey", key.secret}};
@@ -133,6 +150,8 @@ std::vector<ServiceRoute> queue_routes(Broker& broker) {
             {{"exchange", text}, {"routing_key", text}, {"payload", text}, {"payload_encoding", text}, {"properties"}}),
       route("get", get_route, {name, {"count", number}, {"ackmode", text}, {"truncate", number}}),
       route("access-key", access_key_route, {{"role", text}}, {"SHOW ACCESS KEY", {"role"}}),
+      route("export", export_route, {}),
+      route("import", import_route, {{"definitions"}}),
       route("policies", policies_route, {}),
       route("set-policy", set_policy_route,
             {name, {"pattern", text}, {"apply-to", text}, {"priority"}, {"definition"}, {"fallback", flag}}),

@@ -7,6 +7,8 @@
 
 namespace asterism::queues {
 
+FeatureLevel level_of_change(const proto::TopologyChange& change);
+
 class Exchanges {
  public:
   /// Registers the section.

@@ -102,8 +102,26 @@ Holder& Session::holder_in(uint32_t group) {
   return holders_.try_emplace(group, broker_.holders.in(group), on_loss).first->second.holder();
 }
 
+/// Null if there are none. They count only beside DESCRIBE on the virtual host, so they can be revoked, and end with
+/// their role.
+const RolePatterns* Session::role_patterns() const {
+  const Result<const VirtualHost*> host = broker_.exchanges.topology().vhost(vhost());
+  if (!host || !user() || !user()->may(Permission::describe, named_resource(vhost_resources, vhost()))) return nullptr;
+  const auto found = (*host)->role_patterns.find(user()->role());
+  return found != (*host)->role_patterns.end() ? &found->second : nullptr;
+}
+
+bool Session::has_pattern_for(Permission permission, std::string_view kind, BytesView name) const {
+  const RolePatterns* patterns = role_patterns();
+  if (patterns == nullptr) return false;
+  if (permission == Permission::read) return patterns->read.matches(name);
+  if (permission != Permission::write) return patterns->configure.matches(name);
+  // For a message to a queue, RabbitMQ looks only at the name that it has for the default exchange.
+  return patterns->write.matches(kind == queue_resources || name.empty() ? "amq.default" : name);
+}
+
 Status Session::check(Permission permission, std::string_view kind, BytesView name) const {
-  if (is_allowed(user(), permission, kind, vhost(), name)) return {};
+  if (is_allowed(user(), permission, kind, vhost(), name) || has_pattern_for(permission, kind, name)) return {};
   const std::string_view access = permission == Permission::read    ? "read"
                                   : permission == Permission::write ? "write"
                                                                     : "configure";
@@ -178,20 +196,18 @@ Task<Result<proto::Outcome>> Session::declare_when_free(proto::Command declarati
   }
 }
 
-Task<Result<proto::QueueInfo>> Session::declare_queue(QueueDeclaration declaration) {
-  CO_TRY_STATUS(check_name("queue", declaration.name, declaration.arguments));
+Result<proto::Definition> Session::prepare_queue(QueueDeclaration declaration) const {
+  TRY_STATUS(check_name("queue", declaration.name, declaration.arguments));
   const bool restores_chosen_name = options_.is_operator && declaration.name.starts_with("amq.gen-");
   if (declaration.name.starts_with(reserved_prefix) && !restores_chosen_name)
-    co_return has_reserved_prefix("queue", declaration.name);
+    return has_reserved_prefix("queue", declaration.name);
   Random& random = broker_.context.random;
   if (declaration.name.empty())
     declaration.name = fmt::format("amq.gen-{:016x}{:06x}", random.next(), random.below(1 << 24));
-  CO_TRY_STATUS(check(Permission::create, queue_resources, declaration.name));
-  CO_TRY_STATUS(broker_.exchanges.topology().vhost(vhost()));
+  TRY_STATUS(check(Permission::create, queue_resources, declaration.name));
 
-  proto::Command command = command_about(declaration.name);
   proto::Definition wanted;
-  *wanted.mutable_queue() = command.queue();
+  *wanted.mutable_queue() = queue_name(vhost(), declaration.name);
   wanted.set_durable(declaration.durable);
   wanted.set_auto_delete(declaration.auto_delete);
   wanted.set_is_resting(declaration.is_resting);
@@ -199,20 +215,27 @@ Task<Result<proto::QueueInfo>> Session::declare_queue(QueueDeclaration declarati
     wanted.set_owner(connection_);
     wanted.set_node(broker_.context.self.value);
   }
-  CO_TRY(*wanted.mutable_policy(), policy_of(command.queue(), declaration.arguments));
-  if (is_of_version_2(wanted.policy())) CO_TRY_STATUS(co_await broker_.check_protocols_level());
+  TRY(*wanted.mutable_policy(), policy_of(wanted.queue(), declaration.arguments));
   wanted.set_arguments(std::move(declaration.arguments));
   if (wanted.policy().has_dead_letter_exchange()) {
-    CO_TRY_STATUS(check(Permission::read, queue_resources, declaration.name));
+    TRY_STATUS(check(Permission::read, queue_resources, declaration.name));
     const Bytes& exchange = wanted.policy().dead_letter_exchange();
     const bool names_queue = exchange.empty() && wanted.policy().has_dead_letter_routing_key();
-    CO_TRY_STATUS(names_queue ? check(Permission::write, queue_resources, wanted.policy().dead_letter_routing_key())
-                              : check(Permission::write, exchange_resources, exchange));
+    TRY_STATUS(names_queue ? check(Permission::write, queue_resources, wanted.policy().dead_letter_routing_key())
+                           : check(Permission::write, exchange_resources, exchange));
   }
   if (const Bytes& target = wanted.policy().redrive_queue(); !target.empty()) {
-    CO_TRY_STATUS(check(Permission::read, queue_resources, declaration.name));
-    CO_TRY_STATUS(check(Permission::write, queue_resources, target));
+    TRY_STATUS(check(Permission::read, queue_resources, declaration.name));
+    TRY_STATUS(check(Permission::write, queue_resources, target));
   }
+  return wanted;
+}
+
+Task<Result<proto::QueueInfo>> Session::declare_queue(QueueDeclaration declaration) {
+  CO_TRY(const proto::Definition wanted, prepare_queue(std::move(declaration)));
+  CO_TRY_STATUS(broker_.exchanges.topology().vhost(vhost()));
+  if (is_of_version_2(wanted.policy())) CO_TRY_STATUS(co_await broker_.check_protocols_level());
+  proto::Command command = command_about(wanted.queue().name());
   *command.mutable_declare()->mutable_definition() = wanted;
   CO_TRY(proto::Outcome outcome, co_await declare_when_free(std::move(command)));
   const proto::Definition& existing = outcome.queue().definition();
@@ -275,19 +298,24 @@ Task<Status> Session::change_topology(proto::TopologyChange change) {
   return broker_.exchanges.change(std::move(change));
 }
 
+Status Session::check_exchange(const proto::Exchange& exchange) const {
+  TRY_STATUS(Exchange::from(exchange));
+  if (exchange.name().empty()) return is_default_exchange();
+  TRY_STATUS(check_name("exchange", exchange.name(), exchange.arguments()));
+  TRY_STATUS(check(Permission::create, exchange_resources, exchange.name()));
+  TRY(const FieldTable arguments, FieldTable::decode(exchange.arguments()));
+  if (const Field* alternate = arguments.find("alternate-exchange")) {
+    if (!alternate->text()) return fail(ErrorCode::invalid_argument, "alternate-exchange must be a string");
+    TRY_STATUS(check(Permission::read, exchange_resources, exchange.name()));
+    TRY_STATUS(check(Permission::write, exchange_resources, *alternate->text()));
+  }
+  return {};
+}
+
 Task<Status> Session::declare_exchange(proto::Exchange exchange) {
-  CO_TRY_STATUS(Exchange::from(exchange));
-  if (exchange.name().empty()) co_return is_default_exchange();
-  CO_TRY_STATUS(check_name("exchange", exchange.name(), exchange.arguments()));
-  CO_TRY_STATUS(check(Permission::create, exchange_resources, exchange.name()));
+  CO_TRY_STATUS(check_exchange(exchange));
   if (exchange.name().starts_with(reserved_prefix) && !co_await find_exchange(exchange.name()))
     co_return has_reserved_prefix("exchange", exchange.name());
-  CO_TRY(const FieldTable arguments, FieldTable::decode(exchange.arguments()));
-  if (const Field* alternate = arguments.find("alternate-exchange")) {
-    if (!alternate->text()) co_return fail(ErrorCode::invalid_argument, "alternate-exchange must be a string");
-    CO_TRY_STATUS(check(Permission::read, exchange_resources, exchange.name()));
-    CO_TRY_STATUS(check(Permission::write, exchange_resources, *alternate->text()));
-  }
   proto::TopologyChange change;
   *change.mutable_declare() = std::move(exchange);
   co_return co_await change_topology(std::move(change));
@@ -317,15 +345,16 @@ Task<Status> Session::remove_exchange(Bytes name, bool if_unused) {
   co_return co_await change_topology(std::move(change));
 }
 
-/// Checks it, and sorts its arguments.
 Status Session::prepare_binding(proto::Binding& binding) const {
   if (binding.source().empty() || (binding.to_exchange() && binding.destination().empty()))
     return is_default_exchange();
   TRY_STATUS(check_name("binding", "", binding.arguments()));
   if (binding.key().size() > name_bytes_max) return fail(ErrorCode::too_large, "a binding key has at most 255 bytes");
   TRY_STATUS(check(Permission::read, exchange_resources, binding.source()));
-  TRY_STATUS(
-      check(Permission::write, binding.to_exchange() ? exchange_resources : queue_resources, binding.destination()));
+  if (const RolePatterns* patterns = role_patterns();
+      patterns == nullptr || !patterns->write.matches(binding.destination()))
+    TRY_STATUS(
+        check(Permission::write, binding.to_exchange() ? exchange_resources : queue_resources, binding.destination()));
   TRY(FieldTable arguments, FieldTable::decode(binding.arguments()));
   TRY_STATUS(check_header_arguments(arguments));
   arguments.sort();

@@ -70,6 +70,12 @@ class Session {
   /// Records the act in the audit log, as "PURGE QUEUE orders", with the virtual host unless that is "/".
   AuditedAct audit(std::string_view words, BytesView name) const;
 
+  /// What declare_queue(), declare_exchange() and bind() check before they look at what exists. The last one also sorts
+  /// the binding's arguments.
+  Result<proto::Definition> prepare_queue(QueueDeclaration declaration) const;
+  Status check_exchange(const proto::Exchange& exchange) const;
+  Status prepare_binding(proto::Binding& binding) const;
+
   Task<Result<proto::QueueInfo>> declare_queue(QueueDeclaration declaration);
   Task<Result<proto::QueueInfo>> touch_queue(Bytes name);
   /// Both return the number of messages that were ready. Deleting a queue that does not exist is no error.
@@ -119,7 +125,8 @@ class Session {
   Task<Status> place(proto::QueueName queue);
   Task<Result<proto::Outcome>> declare_in_its_group(proto::Command declaration);
   Task<Result<proto::Outcome>> declare_when_free(proto::Command declaration);
-  Status prepare_binding(proto::Binding& binding) const;
+  const RolePatterns* role_patterns() const;
+  bool has_pattern_for(Permission permission, std::string_view kind, BytesView name) const;
   Task<Result<uint64_t>> id_of(Bytes queue);
 
   Broker& broker_;

@@ -5,6 +5,7 @@
 #include <boost/json.hpp>
 
 #include "engine/base/base64.h"
+#include "engine/runtime/real/files.h"
 #include "engine/runtime/real/system_file.h"
 #include "engine/runtime/real/terminal.h"
 #include "front/command/ask_nodes.h"
@@ -22,8 +23,10 @@ namespace json = boost::json;
 
 /// In base64 it fits into a request.
 constexpr size_t published_bytes_max = 700 << 10;
+/// Of a definitions file, and of the same without white space, which must fit into a request.
+constexpr size_t definitions_file_bytes_max = 32 << 20, imported_bytes_max = 1000 << 10;
 
-constexpr std::string_view repeatable_actions[] = {"list", "show", "declare", "policies", "set-policy"};
+constexpr std::string_view repeatable_actions[] = {"list", "show", "declare", "policies", "set-policy", "export"};
 
 struct QueueOptions {
   std::string data = default_data_folder;
@@ -48,6 +51,8 @@ class QueueCalls {
         core_,
         client_->call({.path = "/queues/" + action, .body = std::move(body), .repeatable = repeatable, .limit = 60s}));
   }
+  /// The latest answer, with its fractions and large integers.
+  const std::string& exact_answer() const { return client_->exact_answer(); }
   /// Prints the answer, or the words for people.
   Status tell(const json::object& answer, const std::string& words) const {
     print_line(options_.json ? json::serialize(answer) : words);
@@ -260,6 +265,36 @@ Status move_messages(const QueueOptions& options) {
   return calls.tell({{"moved", moved}}, plural(with_commas(moved), "message") + " moved");
 }
 
+Status export_file(const QueueOptions& options) {
+  QueueCalls calls(options);
+  TRY_STATUS(calls.ask("export", {}));
+  print_line(without_line_end(calls.exact_answer()));
+  return {};
+}
+
+Status import_file(const QueueOptions& options) {
+  TRY(const Bytes text, read_file(options.name, definitions_file_bytes_max));
+  boost::system::error_code error;
+  json::object request;
+  request["definitions"] = json::parse(text, error);
+  if (error) return fail(ErrorCode::invalid_argument, "{} is no JSON: {}", options.name, error.message());
+  if (json::serialize(request).size() > imported_bytes_max)
+    return fail(ErrorCode::too_large,
+                "this command imports at most {} KiB: POST the file to /api/definitions of the management API",
+                imported_bytes_max >> 10);
+  QueueCalls calls(options);
+  TRY(const json::object report, calls.ask("import", std::move(request)));
+  const json::array& problems = array_member(report, "problems");
+  if (options.json) print_line(json::serialize(report));
+  for (const json::value& each : problems) print_error(each.as_string());
+  if (!problems.empty()) return fail(ErrorCode::invalid_argument, "nothing is imported");
+  if (options.json) return {};
+  for (const json::value& each : array_member(report, "notes")) print_line(printable(std::string(each.as_string())));
+  print_line(
+      fmt::format("the file is imported, with {}", plural(with_commas(integer_member(report, "changes")), "change")));
+  return {};
+}
+
 Status list_policies(const QueueOptions& options) {
   QueueCalls calls(options);
   TRY(const json::object all, calls.ask("policies", {}));
@@ -340,11 +375,11 @@ void add_queues_commands(CLI::App& app, Chosen& chosen, DemoParts& demo) {
   const auto add = [&](const char* name, const char* help, Status (*run)(const QueueOptions&),
                        CLI::App* parent = nullptr) {
     CLI::App* command = (parent != nullptr ? parent : all)->add_subcommand(name, help);
+    const bool takes_all_hosts = run == list_queues || run == list_policies || run == import_file || run == export_file;
     add_data_option(*command, options->data);
     command->add_flag("--json", options->json, "Print JSON");
-    command->add_option(
-        "--vhost", options->vhost,
-        run == list_queues || run == list_policies ? "Only of this virtual host" : "The virtual host (/)");
+    command->add_option("--vhost", options->vhost,
+                        takes_all_hosts ? "Only of this virtual host" : "The virtual host (/)");
     when_chosen(*command, chosen, [options, run] { return run(*options); });
     return command;
   };
@@ -367,6 +402,10 @@ void add_queues_commands(CLI::App& app, Chosen& chosen, DemoParts& demo) {
   move->add_option("--count", options->count, "At most so many (all)");
   of_one(add("delete", "Delete a queue with its messages and bindings", delete_queue))
       ->add_flag("--if-empty", options->if_empty, "Refuse if it has ready messages");
+  add("import", "Create what a definitions file of RabbitMQ has: all of it, or nothing", import_file)
+      ->add_option("file", options->name, "From rabbitmqctl export_definitions")
+      ->required();
+  add("export", "Print the virtual hosts, queues, exchanges, bindings and policies as a definitions file", export_file);
   CLI::App* policy = all->add_subcommand("policy", "Limits and dead letters for all queues whose names match");
   policy->require_subcommand(1);
   policy->footer("  asterism queue policy set short '^orders' max-length=1000 overflow=reject-publish");

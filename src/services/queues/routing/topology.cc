@@ -28,6 +28,13 @@ size_t weight_of(const proto::LocalQueue& queue) { return definition_weight + qu
 
 size_t weight_of(const proto::NamedPolicy& policy) { return pattern_weight + policy.definition().size(); }
 
+size_t weight_of(const proto::RolePatterns& patterns) {
+  size_t weight = 0;
+  for (const Bytes* each : {&patterns.configure(), &patterns.write(), &patterns.read()})
+    weight += each->empty() ? 0 : pattern_weight;
+  return weight;
+}
+
 uint64_t policy_hash(BytesView vhost, const proto::NamedPolicy& policy) {
   return xxh3(policy.SerializeAsString(), xxh3(vhost));
 }
@@ -258,6 +265,14 @@ Result<bool> Topology::needs_policy(const VirtualHost& host, const proto::NamedP
   return is_new || existing->second.stored.SerializeAsString() != wanted.SerializeAsString();
 }
 
+Result<bool> Topology::needs_patterns(const VirtualHost& host, const proto::RolePatterns& wanted) const {
+  const auto existing = host.role_patterns.find(wanted.role());
+  const size_t weight_before = existing != host.role_patterns.end() ? weight_of(existing->second.stored) : 0;
+  if (weight_of(wanted) > weight_before) TRY_STATUS(check_room(weight_of(wanted) - weight_before));
+  if (existing == host.role_patterns.end()) return weight_of(wanted) > 0;
+  return existing->second.stored.SerializeAsString() != wanted.SerializeAsString();
+}
+
 Result<bool> Topology::needs(const proto::TopologyChange& change) const {
   using Change = proto::TopologyChange;
   const bool has_vhost = vhosts_.contains(change.vhost());
@@ -288,6 +303,8 @@ Result<bool> Topology::needs(const proto::TopologyChange& change) const {
       return !host->local_queues.contains(change.place().name());
     case Change::kSetPolicy:
       return needs_policy(*host, change.set_policy());
+    case Change::kSetPatterns:
+      return needs_patterns(*host, change.set_patterns());
     case Change::kDeletePolicy:
       return host->policies.contains(change.delete_policy());
     default:
@@ -310,6 +327,7 @@ Result<Bytes> Topology::apply(uint64_t index, BytesView command) {
   if (change.has_place()) add_local_queue(host, change.place(), first_local_id + index);
   if (change.has_set_policy()) set_policy(change.vhost(), change.set_policy());
   if (change.has_delete_policy()) remove_policy(change.vhost(), change.delete_policy());
+  if (change.has_set_patterns()) set_patterns(host, change.set_patterns());
   if (change.has_delete_vhost()) remove_vhost(change.vhost());
   return Bytes();
 }
@@ -373,6 +391,19 @@ void Topology::remove_policy(const Bytes& vhost_name, const Bytes& name) {
   policies_digest_ ^= policy_hash(vhost_name, removed.mapped().stored);
 }
 
+void Topology::set_patterns(VirtualHost& host, const proto::RolePatterns& patterns) {
+  if (const auto removed = host.role_patterns.extract(patterns.role())) bytes_ -= weight_of(removed.mapped().stored);
+  if (weight_of(patterns) == 0) return;
+  const auto compiled = [](const Bytes& text) {
+    return text.empty() ? Pattern() : Pattern::compile(text).value_or(Pattern());
+  };
+  host.role_patterns[patterns.role()] = {.stored = patterns,
+                                         .configure = compiled(patterns.configure()),
+                                         .write = compiled(patterns.write()),
+                                         .read = compiled(patterns.read())};
+  bytes_ += weight_of(patterns);
+}
+
 void Topology::forget_queue(VirtualHost& host, const proto::QueueName& queue) {
   remove_bindings(host, bindings_of_deleted(host, queue));
   const auto local = host.local_queues.find(queue.name());
@@ -420,6 +451,7 @@ void Topology::remove_vhost(const Bytes& name) {
   for (const auto& [each, exchange] : host.exchanges) bytes_ -= weight_of(exchange.definition);
   for (const Binding& binding : host.bindings) bytes_ -= weight_of(binding);
   for (const auto& [each, queue] : host.local_queues) bytes_ -= weight_of(queue);
+  for (const auto& [each, patterns] : host.role_patterns) bytes_ -= weight_of(patterns.stored);
   while (!host.policies.empty()) remove_policy(name, host.policies.begin()->first);
   vhosts_.erase(name);
 }
@@ -435,6 +467,7 @@ Bytes Topology::snapshot() const {
     for (const Binding& binding : host.bindings) *saved.add_bindings() = binding.to_proto();
     for (const auto& [each, queue] : host.local_queues) *saved.add_local_queues() = queue;
     for (const auto& [each, policy] : host.policies) *saved.add_policies() = policy.stored;
+    for (const auto& [each, patterns] : host.role_patterns) *saved.add_role_patterns() = patterns.stored;
   }
   return '\1' + all.SerializeAsString();
 }
@@ -452,6 +485,7 @@ Status Topology::restore(BytesView snapshot) {
     for (const proto::Binding& binding : saved.bindings()) add_binding(host, Binding::from(binding));
     for (const proto::LocalQueue& queue : saved.local_queues()) add_local_queue(host, queue, queue.id());
     for (const proto::NamedPolicy& policy : saved.policies()) set_policy(saved.name(), policy);
+    for (const proto::RolePatterns& patterns : saved.role_patterns()) set_patterns(host, patterns);
   }
   return {};
 }

@@ -40,6 +40,11 @@ struct Exchange {
   Bytes hash_header{}, hash_property{};
 };
 
+struct RolePatterns {
+  proto::RolePatterns stored;
+  Pattern configure, write, read;
+};
+
 struct VirtualHost {
   struct ByDestination {
     bool operator()(const Binding* a, const Binding* b) const;
@@ -60,6 +65,7 @@ struct VirtualHost {
   std::set<const Binding*, ByDestination> by_destination;
   std::map<Bytes, proto::LocalQueue, std::less<>> local_queues;
   std::map<Bytes, NamedPolicy, std::less<>> policies;
+  std::map<Bytes, RolePatterns, std::less<>> role_patterns;
 };
 
 class Topology final : public MetadataSection {
@@ -93,6 +99,7 @@ class Topology final : public MetadataSection {
   Result<bool> needs_binding(BytesView vhost_name, const VirtualHost& host, const proto::Binding& wanted) const;
   Result<bool> needs_arguments(const VirtualHost& host, const proto::TopologyChange::SetArguments& change) const;
   Result<bool> needs_policy(const VirtualHost& host, const proto::NamedPolicy& wanted) const;
+  Result<bool> needs_patterns(const VirtualHost& host, const proto::RolePatterns& wanted) const;
   Status check_room(size_t weight) const;
   VirtualHost& add_vhost(const Bytes& name);
   void add_exchange(VirtualHost& host, const proto::Exchange& definition);
@@ -101,6 +108,7 @@ class Topology final : public MetadataSection {
   void set_arguments(VirtualHost& host, const proto::TopologyChange::SetArguments& change);
   void set_policy(const Bytes& vhost_name, const proto::NamedPolicy& policy);
   void remove_policy(const Bytes& vhost_name, const Bytes& name);
+  void set_patterns(VirtualHost& host, const proto::RolePatterns& patterns);
   void forget_queue(VirtualHost& host, const proto::QueueName& queue);
   void remove_binding(VirtualHost& host, const Binding& binding);
   void remove_bindings(VirtualHost& host, const std::vector<const Binding*>& bindings);
