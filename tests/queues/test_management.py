@@ -3,7 +3,8 @@
 import pika
 import pytest
 
-from queues import api, bodies, confirming, connect, ready
+from cluster import OTHER_PORT_OFFSET, Cluster, wait_until
+from queues import api, bodies, confirming, connect, connect_amqp1, ready
 
 DEFINITIONS = {
     "users": [{"name": "guest"}], "policies": [], "vhosts": [{"name": "shop"}],
@@ -76,3 +77,63 @@ def test_lists_have_pages(cluster):
 def test_a_page_from_elsewhere_changes_nothing(cluster):
     assert api(cluster, "PUT", "vhosts", "foreign", headers={"Origin": "http://example.org"}).status_code == 401
     assert api(cluster, "GET", "vhosts", "foreign").status_code == 404
+
+
+def test_the_clients_of_all_nodes_are_listed(cluster):
+    def listed(*path):
+        return api(cluster, "GET", *path).json()
+
+    api(cluster, "PUT", "vhosts", "watched")
+    channel = confirming(cluster, 1, virtual_host="watched", client_properties={"connection_name": "packer"})
+    channel.queue_declare("work")
+    channel.basic_publish("", "work", "x")
+    channel.basic_qos(prefetch_count=7)
+    channel.basic_consume("work", lambda *_: None, consumer_tag="first", exclusive=True)
+    other = connect_amqp1(cluster, 2)
+    receiver = other.create_receiver("by-amqp1")
+
+    [connection] = listed("vhosts", "watched", "connections")
+    assert (connection["user_provided_name"], connection["node"], connection["channels"]) == ("packer", "asterism@n2", 1)
+    assert listed("connections", connection["name"]) == connection
+    wait_until(lambda: listed("connections", connection["name"], "channels")[0]["messages_unacknowledged"], 30, "the delivery")
+    [its_channel] = listed("vhosts", "watched", "channels")
+    assert (its_channel["prefetch_count"], its_channel["confirm"], its_channel["consumer_count"]) == (7, True, 1)
+    [consumer] = listed("consumers", "watched")
+    assert (consumer["consumer_tag"], consumer["exclusive"]) == ("first", True)
+    assert consumer["channel_details"]["name"] == its_channel["name"]
+    page = api(cluster, "GET", "consumers", params={"page": 1}).json()
+    assert {"name": "by-amqp1", "vhost": "/"} in [each["queue"] for each in page["items"]]
+    assert "AMQP 1-0" in [each["protocol"] for each in listed("connections")]
+    assert listed("overview")["object_totals"]["connections"] >= 2
+    receiver.close()
+    other.close()
+    channel.connection.close()
+    assert api(cluster, "GET", "connections", connection["name"]).status_code == 404
+
+
+def test_a_rate_counts_from_an_earlier_request(cluster):
+    def rate():
+        return api(cluster, "GET", "queues", "/", "busy").json()["message_stats"]["publish_details"]["rate"]
+
+    channel = confirming(cluster, 2)
+    channel.queue_declare("busy")
+    assert rate() == 0
+    channel.basic_publish("", "busy", "x")
+    assert rate() > 0 and api(cluster, "GET", "overview").json()["message_stats"]["publish_details"]["rate"] > 0
+
+
+def test_health_checks_and_nodes_show_a_node_that_is_down(tmp_path):
+    with Cluster(tmp_path / "data", port_offset=OTHER_PORT_OFFSET) as cluster:
+        def check(*words):
+            return api(cluster, "GET", "health", "checks", *words).status_code
+
+        api(cluster, "PUT", "queues", "/", "replicated", body={})
+        for words in (["alarms"], ["virtual-hosts"], ["node-is-quorum-critical"], ["protocol-listener", "amqp091"],
+                      ["port-listener", str(cluster.nodes[0]["amqp"])]):
+            assert check(*words) == 200, words
+        assert (check("port-listener", "1"), check("protocol-listener", "mqtt"), check("unknown")) == (503, 503, 404)
+        assert "quorum_queue" in [flag["name"] for flag in api(cluster, "GET", "feature-flags").json()]
+        cluster.kill(2)
+        wait_until(lambda: [node["running"] for node in api(cluster, "GET", "nodes").json()] == [True, True, False],
+                   30, "n3 down")
+        assert check("node-is-quorum-critical") == 503 and api(cluster, "GET", "connections").json() == []

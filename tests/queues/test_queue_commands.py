@@ -105,6 +105,9 @@ def test_roles_log_in_and_need_permissions(tmp_path):
         login = {"auth": ("ada", "long enough")}
         assert api(cluster, "GET", "queues").status_code == 401
         assert [queue["name"] for queue in api(cluster, "GET", "queues", **login).json()] == ["orders-eu"]
+        assert {each["user"] for each in api(cluster, "GET", "connections", **login).json()} == {"ada"}
+        assert api(cluster, "GET", "users", **login).status_code == 401
+        assert api(cluster, "GET", "users", "ada", auth=("admin", "long enough")).json()["tags"] == ["management"]
         assert api(cluster, "PUT", "vhosts", "hers", **login).status_code == 401
         assert api(cluster, "PUT", "vhosts", "hers", auth=("admin", "long enough")).status_code == 201
         assert refusal(as_user("ada", virtual_host="hers"), lambda channel: channel.basic_publish("", "orders-eu", "x"))[0] == 403

@@ -14,12 +14,13 @@ inline constexpr FeatureLevel protocols_feature_level = 14;
 /// All that queue.proto marks with it.
 inline constexpr FeatureLevel waiting_copies_feature_level = 18, packs_feature_level = 18;
 inline constexpr FeatureLevel recalls_feature_level = 18, policies_feature_level = 18, poisons_feature_level = 18,
-                              plugin_exchanges_feature_level = 18;
+                              plugin_exchanges_feature_level = 18, clients_feature_level = 18;
 
 namespace method {
 inline constexpr uint16_t groups = 700;
 inline constexpr uint16_t holders = 701;       // answers with the ids of the node's holders, each u64
 inline constexpr uint16_t direct_reply = 702;  // broker/direct_replies.h
+inline constexpr uint16_t clients = 703;       // broker/clients.h
 }  // namespace method
 
 // Replicas must agree on these: a change needs a feature level.

@@ -3,10 +3,12 @@
 #include <boost/json.hpp>
 
 #include "engine/base/utf8.h"
+#include "engine/runtime/slices.h"
 #include "front/access/over_limit.h"
 #include "front/service/json_body.h"
 #include "front/service/json_router.h"
 #include "services/queues/admin/definitions.h"
+#include "services/queues/admin/monitoring.h"
 #include "services/queues/settings.h"
 
 namespace asterism::queues {
@@ -14,7 +16,7 @@ namespace asterism::queues {
 namespace {
 
 constexpr size_t definitions_bytes_max = 32 << 20;
-constexpr Duration management_limit = 10min, health_limit = 3s;
+constexpr Duration management_limit = 10min;
 constexpr uint64_t page_size_usual = 100;
 
 HttpResponse with_json(const json::value& value) { return HttpResponse::json(200, json::serialize(value)); }
@@ -50,8 +52,14 @@ class ManagementCall {
  public:
   using Answer = Task<Result<HttpResponse>>;
 
-  ManagementCall(Broker& broker, const HttpRequest& request, std::optional<Principal> user, const json::object& body)
-      : broker_(broker), request_(request), user_(std::move(user)), admin_(broker, user_, request.from), body_(body) {}
+  ManagementCall(Broker& broker, RateSamples& samples, const HttpRequest& request, std::optional<Principal> user,
+                 const json::object& body)
+      : broker_(broker),
+        samples_(samples),
+        request_(request),
+        user_(std::move(user)),
+        admin_(broker, user_, request.from),
+        body_(body) {}
 
   Answer serve() {
     const std::string& subject = request_.segments.size() > 1 ? request_.segments[1] : request_.path;
@@ -60,6 +68,8 @@ class ManagementCall {
     if (subject == "bindings") return serve_bindings();
     if (subject == "vhosts") return serve_vhosts();
     if (subject == "policies") return serve_policies();
+    if (subject == "connections" || subject == "channels" || subject == "consumers") return serve_clients();
+    if (subject == "health" || subject == "aliveness-test") return serve_health();
     return serve_others();
   }
 
@@ -107,7 +117,7 @@ class ManagementCall {
     json::array items;
     uint64_t found = 0;
     for (json::value& each : all)
-      if (std::string_view(each.at("name").as_string()).contains(part) && found++ / size == page - 1)
+      if (JsonMembers(each.as_object()).text("name").contains(part) && found++ / size == page - 1)
         items.push_back(std::move(each));
     json::object answer{{"page", page},
                         {"page_size", size},
@@ -119,17 +129,30 @@ class ManagementCall {
     return with_json(answer);
   }
 
+  /// The item of the list that has the path's last word as its name.
+  Result<HttpResponse> with_named(const json::array& all) const {
+    for (const json::value& each : all)
+      if (each.at("name").as_string() == words_.back()) return with_json(each);
+    return fail(ErrorCode::not_found, "'{}' is not among the {}", words_.back(), request_.segments[1]);
+  }
+
+  json::object queue_with_rates(const proto::QueueInfo& queue) {
+    json::object object = queue_json(queue, true);
+    add_rates_json(samples_.rates_of(queue, broker_.context.executor.now()), object["message_stats"].as_object());
+    return object;
+  }
+
   Answer serve_queues() {
     if (is(get, {"queues"}) || is(get, {"queues", "*"})) {
       CO_TRY_STATUS(co_await admin_.refresh(vhost()));
       CO_TRY(const auto queues, co_await admin_.queues(vhost()));
       json::array all;
-      for (const proto::QueueInfo& each : queues) all.push_back(queue_json(each, true));
+      for (const proto::QueueInfo& each : queues) all.push_back(queue_with_rates(each));
       co_return with_list(std::move(all));
     }
     if (is(get, {"queues", "*", "*"})) {
       CO_TRY(const proto::QueueInfo queue, co_await admin_.queue(vhost(), words_[1]));
-      co_return with_json(queue_json(queue, true));
+      co_return with_json(queue_with_rates(queue));
     }
     if (is(put, {"queues", "*", "*"})) {
       CO_TRY_STATUS(co_await admin_.refresh(vhost()));
@@ -240,7 +263,57 @@ class ManagementCall {
     co_return without_body(204);
   }
 
+  /// A superuser sees all connections, and another role its own.
+  Task<Result<std::vector<proto::ClientConnection>>> clients(proto::ClientsQuestion question) {
+    if (!admin_.is_superuser()) question.set_role(user_->role());
+    return broker_.clients.list(std::move(question));
+  }
+
+  Answer serve_clients() {
+    const bool names_one = is(get, {"connections", "*"}) || is(get, {"channels", "*"});
+    const bool names_connection = !names_one && is(get, {"connections", "*", "channels"});
+    const bool names_vhost = !names_one && !names_connection &&
+                             (is(get, {"consumers", "*"}) || is(get, {"vhosts", "*", "connections"}) ||
+                              is(get, {"vhosts", "*", "channels"}));
+    if (!names_one && !names_connection && !names_vhost && !is(get, {request_.segments[1]})) co_return unknown();
+    if (names_vhost) CO_TRY_STATUS(co_await admin_.refresh(vhost()));
+    const std::string& kind =
+        request_.segments[1] == "vhosts" || names_connection ? request_.segments[3] : request_.segments[1];
+    proto::ClientsQuestion question;
+    question.set_with_channels(kind == "channels");
+    question.set_with_consumers(kind == "consumers");
+    const auto add = question.with_channels()    ? add_channels_json
+                     : question.with_consumers() ? add_consumers_json
+                                                 : add_connection_json;
+    CO_TRY(const auto connections, co_await clients(question));
+    json::array all;
+    Slicer slicer;
+    for (const proto::ClientConnection& each : connections) {
+      co_await slicer.after_call();
+      if ((names_vhost && each.vhost() != vhost()) || (names_connection && connection_name(each) != words_[0]))
+        continue;
+      add(each, all);
+    }
+    co_return names_one ? with_named(all) : with_list(std::move(all));
+  }
+
+  Answer serve_health() {
+    const bool tests_vhost = is(get, {"aliveness-test", "*"});
+    if (!tests_vhost && !is(get, {"health", "checks", "*"}) && !is(get, {"health", "checks", "*", "*"}))
+      co_return unknown();
+    const Status healthy = co_await check_health(broker_, tests_vhost ? std::vector<Bytes>{"alarms"} : words_);
+    if (!healthy && healthy.error().code == ErrorCode::not_found) co_return fail(healthy.error());
+    if (!healthy) {
+      const json::object failure{{"status", "failed"}, {"error", "unavailable"}, {"reason", healthy.error().message}};
+      co_return HttpResponse::json(503, json::serialize(failure));
+    }
+    if (tests_vhost) CO_TRY_STATUS(admin_.topology().vhost(vhost()));
+    co_return with_json(json::object{{"status", "ok"}});
+  }
+
   Answer serve_vhosts() {
+    if (is(get, {"vhosts", "*", "connections"}) || is(get, {"vhosts", "*", "channels"}))
+      co_return co_await serve_clients();
     CO_TRY_STATUS(co_await admin_.refresh(""));
     if (is(get, {"vhosts"})) {
       json::array all;
@@ -289,7 +362,12 @@ class ManagementCall {
   Answer overview() {
     CO_TRY(const auto queues, co_await admin_.queues(""));
     uint64_t ready = 0, unacknowledged = 0, consumers = 0;
+    QueueRates rates;
     for (const proto::QueueInfo& each : queues) {
+      const QueueRates its = samples_.rates_of(each, broker_.context.executor.now());
+      rates.published += its.published;
+      rates.delivered += its.delivered;
+      rates.acknowledged += its.acknowledged;
       ready += each.state().ready();
       unacknowledged += each.state().unacknowledged();
       consumers += each.state().consumers();
@@ -303,6 +381,16 @@ class ManagementCall {
         {"messages", ready + unacknowledged}, {"messages_ready", ready}, {"messages_unacknowledged", unacknowledged}};
     all["object_totals"] =
         json::object{{"queues", queues.size()}, {"exchanges", admin_.exchanges("").size()}, {"consumers", consumers}};
+    add_rates_json(rates, all["message_stats"].emplace_object());
+    all["product_version"] = version;
+    all["node"] = node_name(broker_.context.member.cluster.name_of(broker_.context.self));
+    all["disable_stats"] = false;
+    // A node that does not answer must not make the whole overview fail.
+    if (const auto connections = co_await clients({})) {
+      uint64_t channels = 0;
+      for (const proto::ClientConnection& each : *connections) channels += each.channel_count();
+      all["object_totals"].as_object().insert({{"connections", connections->size()}, {"channels", channels}});
+    }
     co_return with_json(all);
   }
 
@@ -313,12 +401,16 @@ class ManagementCall {
       user["tags"] = json::array{!user_ || user_->rights().superuser ? "administrator" : "management"};
       co_return with_json(user);
     }
-    const bool is_local = is(get, {"health", "checks", "local-alarms"});
-    if (is_local || is(get, {"health", "checks", "alarms"}) || is(get, {"aliveness-test", "*"})) {
-      if (!is_local) CO_TRY_STATUS(co_await broker_.exchanges.refresh(health_limit));
-      if (!vhost().empty()) CO_TRY_STATUS(admin_.topology().vhost(vhost()));
-      if (broker_.groups.lacks_disk()) co_return fail(ErrorCode::unavailable, "the node is low on disk");
-      co_return with_json(json::object{{"status", "ok"}});
+    if (is(get, {"cluster-name"}))
+      co_return with_json(json::object{{"name", broker_.context.member.options.cluster_name}});
+    if (is(get, {"feature-flags"})) co_return with_json(feature_flags_json());
+    if (is(get, {"nodes"})) co_return with_list(nodes_json(broker_));
+    if (is(get, {"nodes", "*"})) co_return with_named(nodes_json(broker_));
+    if (is(get, {"users"}) || is(get, {"users", "*"})) {
+      if (!admin_.is_superuser()) co_return fail(ErrorCode::unauthorized, "only a superuser lists the users");
+      CO_TRY_STATUS(co_await admin_.refresh(""));
+      json::array users = users_json(broker_.context.access);
+      co_return words_.empty() ? with_list(std::move(users)) : with_named(users);
     }
     if (is(get, {"definitions"}) || is(get, {"definitions", "*"})) {
       CO_TRY(const json::object file, co_await admin_.definitions(vhost()));
@@ -334,6 +426,7 @@ class ManagementCall {
   }
 
   Broker& broker_;
+  RateSamples& samples_;
   const HttpRequest& request_;
   const std::optional<Principal> user_;
   Admin admin_;
@@ -341,7 +434,7 @@ class ManagementCall {
   std::vector<Bytes> words_;
 };
 
-Task<HttpResponse> manage(Broker& broker, HttpRequest request) {
+Task<HttpResponse> manage(Broker& broker, std::shared_ptr<RateSamples> samples, HttpRequest request) {
   if (!is_same_origin(request))
     co_return management_error({ErrorCode::unauthorized, "pages from elsewhere may not ask"});
   auto user = co_await broker.context.http_guard.sender(request);
@@ -355,7 +448,7 @@ Task<HttpResponse> manage(Broker& broker, HttpRequest request) {
   JsonArena arena;
   json::value body = co_await parse_json_body(request.body.empty() ? BytesView("{}") : request.body, arena, error);
   if (!body.is_object()) co_return management_error({ErrorCode::invalid_argument, "the body is no JSON object"});
-  ManagementCall call(broker, request, std::move(*user), body.as_object());
+  ManagementCall call(broker, *samples, request, std::move(*user), body.as_object());
   Result<HttpResponse> response = co_await call.serve();
   co_return response ? std::move(*response) : management_error(response.error());
 }
@@ -364,9 +457,11 @@ Task<HttpResponse> manage(Broker& broker, HttpRequest request) {
 
 std::unique_ptr<HttpServer> serve_management(Broker& broker, std::unique_ptr<Listener> listener) {
   HttpRouter router;
+  const auto samples = std::make_shared<RateSamples>();
   for (const HttpMethod method : {HttpMethod::get, HttpMethod::post, HttpMethod::put, HttpMethod::delete_})
     router.add(
-        method, "/api/", [&broker](HttpRequest request) { return manage(broker, std::move(request)); },
+        method, "/api/",
+        [&broker, samples](HttpRequest request) { return manage(broker, samples, std::move(request)); },
         management_limit);
   router.add(HttpMethod::get, "/", [](HttpRequest) {
     return finished(HttpResponse::text(200,

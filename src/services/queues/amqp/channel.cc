@@ -217,6 +217,15 @@ void Channel::roll_back() {
   for (Settled& each : std::exchange(transaction_, {})) consumers_.put_back(std::move(each.deliveries));
 }
 
+proto::ClientConnection::Channel Channel::describe() const {
+  proto::ClientConnection::Channel channel;
+  channel.set_number(number_);
+  channel.set_confirms(publisher_.mode() == Publisher::Mode::confirms);
+  channel.set_is_transactional(publisher_.mode() == Publisher::Mode::transactions);
+  consumers_.describe(channel);
+  return channel;
+}
+
 void Channel::close() {
   if (std::exchange(is_closed_, true)) return;
   roll_back();

@@ -20,6 +20,7 @@ class Channel {
   /// Rolls back, ends the consumers, and requeues the deliveries.
   void close();
   bool is_closed() const { return is_closed_; }
+  proto::ClientConnection::Channel describe() const;
 
  private:
   struct Settled {

@@ -19,11 +19,16 @@ class Connection {
                           .user = agreement_.user,
                           .from = pipeline.stream().remote_address(),
                           .on_progress = [this] { on_progress(); }}),
-        link_(broker, pipeline, session_),
+        link_(broker, pipeline, session_, "AMQP 0-9-1"),
         close_timer_(broker.context.executor),
         tasks_(broker.context.executor) {
     link_.frame_max = agreement_.frame_max;
     link_.takes_cancels = agreement_.takes_cancels;
+    link_.describe = [this](proto::ClientConnection& out) {
+      out.set_client_properties(agreement_.client_properties);
+      for (const auto& [number, channel] : channels_)
+        if (!channel->is_closed()) *out.add_channels() = channel->describe();
+    };
   }
 
   Task<void> run() {

@@ -196,6 +196,13 @@ void Consumers::settle(const Deliveries& deliveries, Sender::Settlement kind) {
   if (inbox_.front() != nullptr || must_adjust_windows_) link_.deliverable.wake_all();
 }
 
+void Consumers::describe(proto::ClientConnection::Channel& channel) const {
+  channel.set_prefetch(prefetch_);
+  channel.set_global_prefetch(channel_prefetch_);
+  channel.set_unacknowledged(unacknowledged_.size());
+  channel.set_consumers(inbox_.consumers().size());
+}
+
 void Consumers::close() {
   inbox_.close([this] { settle(std::exchange(unacknowledged_, {}), Settle::REQUEUE); });
   link_.broker.direct_replies.close(std::exchange(reply_address_, {}));

@@ -22,7 +22,7 @@ class Consumers {
   Consumers(Link& link, uint16_t channel)
       : link_(link),
         channel_(channel),
-        inbox_(link),
+        inbox_(link, channel),
         recall_timer_(link.broker.context.executor),
         head_start_timer_(link.broker.context.executor) {}
   Consumers(const Consumers&) = delete;
@@ -34,6 +34,8 @@ class Consumers {
   Task<Verdict> get(Bytes queue, bool no_ack);
   /// Empty unless it consumes direct replies.
   const Bytes& reply_address() const { return reply_address_; }
+
+  void describe(proto::ClientConnection::Channel& channel) const;
 
   /// Removes the deliveries that an ack, nack or reject names.
   std::expected<Deliveries, Refusal> take(uint64_t tag, bool multiple);

@@ -8,6 +8,7 @@ namespace asterism::queues::amqp {
 namespace {
 
 constexpr uint16_t offered_channels = 2047, offered_heartbeat_s = 60;
+constexpr size_t client_properties_bytes_max = 1024;
 constexpr BytesView capabilities[] = {
     "publisher_confirms",           "exchange_exchange_bindings", "basic.nack",
     "consumer_cancel_notify",       "connection.blocked",         "consumer_priorities",
@@ -87,6 +88,7 @@ class Handshake {
           .version = version_0_9});
     CO_TRY(const Method answer, co_await expect(MethodId::connection_start_ok));
     CO_TRY(const FieldTable told, FieldTable::decode(answer.table));
+    if (answer.table.size() <= client_properties_bytes_max) agreement.client_properties = answer.table;
     const Field* listed = told.find("capabilities");
     const FieldTable able = listed != nullptr ? FieldTable::in(*listed) : FieldTable();
     const auto has = [&](BytesView name) { return able.find(name) != nullptr && able.find(name)->flag() == true; };

@@ -13,7 +13,8 @@ struct Agreement {
   Bytes vhost{};
   uint16_t channel_max = 0;
   uint32_t frame_max = 0;
-  Duration heartbeat{0};  // 0: none
+  Duration heartbeat{0};      // 0: none
+  Bytes client_properties{};  // a field table; empty if it was too large to keep
   // The client's capabilities.
   bool takes_cancels = false, takes_blocked = false;
 };

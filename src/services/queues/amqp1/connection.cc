@@ -100,7 +100,7 @@ class Connection {
                           .user = opening.user,
                           .from = pipeline.stream().remote_address(),
                           .on_progress = [this] { on_progress(); }}),
-        peer_(broker, pipeline, session_),
+        peer_(broker, pipeline, session_, "AMQP 1-0"),
         close_timer_(broker.context.executor),
         tasks_(broker.context.executor) {
     peer_.container = opening.container;

@@ -5,6 +5,7 @@
 #include "front/clients/memory_share.h"
 #include "front/service/service.h"
 #include "services/queues/broker/caretaker.h"
+#include "services/queues/broker/clients.h"
 #include "services/queues/broker/direct_replies.h"
 #include "services/queues/broker/holder.h"
 #include "services/queues/broker/policy_keeper.h"
@@ -34,8 +35,10 @@ struct Broker {
   QueueGroups groups{context.member, exchanges};
   Holders holders{context.member, groups};
   DirectReplies direct_replies{context.member};
+  Clients clients{context.member};
   Caretaker caretaker{context.member, groups, exchanges};
   PolicyKeeper policy_keeper{context.member, groups, exchanges};
+  std::map<std::string, uint16_t> ports;  // on which this node listens, by their names
   // By clients of this node.
   uint64_t published = 0, delivered = 0;
 };

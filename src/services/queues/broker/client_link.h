@@ -7,6 +7,8 @@
 
 namespace asterism::queues {
 
+class Inbox;
+
 struct ClientLink {
   /// Deliveries wait while the client has not taken so much.
   static constexpr size_t backlog_bytes_wanted = 256 << 10;
@@ -25,8 +27,11 @@ struct ClientLink {
   /// Sends what is left, for close_limit at most.
   static Task<void> finish(Pipeline& pipeline);
 
-  /// All must outlive it.
-  ClientLink(Broker& of, Pipeline& output, Session& client) : broker(of), pipeline(output), session(client) {}
+  /// All must outlive it. `name`: of the protocol, as RabbitMQ's management API has it.
+  ClientLink(Broker& of, Pipeline& output, Session& client, std::string_view name)
+      : broker(of), pipeline(output), session(client), protocol(name) {}
+  ClientLink(const ClientLink&) = delete;
+  ~ClientLink() { broker.clients.links.erase(listed_); }
 
   bool takes_deliveries() const {
     return !is_closing && !pipeline.closed() && pipeline.backlog() < backlog_bytes_wanted;
@@ -82,8 +87,18 @@ struct ClientLink {
   WaitQueue deliverable;
   LargeRequests::Claim claim{broker.context.large_requests};
 
+  // For Clients.
+  const std::string_view protocol;
+  const Address peer_address = pipeline.stream().remote_address(), own_address = pipeline.stream().local_address();
+  const WallTime connected_at = broker.context.clock.wall_now();
+  std::list<const Inbox*> inboxes;
+  /// Adds the channels and the client's properties. Null in protocols without them.
+  std::function<void(proto::ClientConnection&)> describe;
+
  private:
   Task<Status> receive_in_turn(ClientInput& input, Duration silence_max);
+
+  const std::list<const ClientLink*>::iterator listed_ = broker.clients.links.insert(broker.clients.links.end(), this);
 };
 
 }  // namespace asterism::queues

@@ -98,6 +98,17 @@ Status QueueGroups::check_home(uint32_t group) const {
               member_.cluster.name_of(info->replicas.front()));
 }
 
+bool QueueGroups::depend_on_this_node() const {
+  const auto is_another_that_is_up = [this](NodeId node) {
+    return node != member_.options.self && member_.liveness.up(node);
+  };
+  return std::ranges::any_of(known(), [&](uint32_t group) {
+    const GroupInfo* info = member_.cluster.groups().find(id(group));
+    if (info == nullptr || info->replicas.size() == 1 || replica(group) == nullptr) return false;
+    return std::ranges::count_if(info->replicas, is_another_that_is_up) <= std::ssize(info->replicas) / 2;
+  });
+}
+
 bool QueueGroups::has_local_queues() const {
   return std::ranges::any_of(known(), [this](uint32_t group) {
     return group >= group_count && replica(group) != nullptr && replica(group)->head().queues() > 0;

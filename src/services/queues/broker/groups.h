@@ -21,6 +21,8 @@ class QueueGroups {
   /// The nodes that have the queue, by their names.
   std::vector<std::string> nodes_of(const proto::QueueName& queue) const;
   bool has_local_queues() const;
+  /// Whether a replicated group that has a replica here would lack a majority without this node.
+  bool depend_on_this_node() const;
   /// Errors: unavailable, for the group of a node that is down.
   Status check_home(uint32_t group) const;
   /// The groups that were used so far, as far as this node knows.

@@ -6,6 +6,7 @@ constexpr size_t read_again_at_once = 512;
 
 /// Only a node that stops gets here without close(). The groups then drop its holders.
 Inbox::~Inbox() {
+  link_.inboxes.erase(listed_);
   for (const auto& [tag, consumer] : consumers_) (void)consumer.holder->forget_consumer(consumer.number);
 }
 
@@ -14,6 +15,7 @@ Task<Result<Inbox::Consumer*>> Inbox::consume(Consumer consumer, proto::Consumer
   Consumer& added = consumers_[consumer.tag] = consumer;
   added.number =
       added.holder->add_consumer([this, &added](proto::Delivery each) { add_waiting(added, std::move(each)); });
+  added.is_exclusive = wanted.exclusive();
   added.window = wanted.window();
   wanted.set_number(added.number);
   const Status begun = co_await link_.session.consume(*added.holder, added.queue, std::move(wanted));

@@ -24,6 +24,7 @@ class Inbox {
     // Set by consume().
     Holder* holder = nullptr;
     uint64_t number = 0;
+    bool is_exclusive = false;
     bool has_started = false;
     uint32_t window = 0;        // the latest that its group was sent
     uint32_t open_recalls = 0;  // while there are any, the messages that arrive for it are back in their queue
@@ -34,12 +35,14 @@ class Inbox {
   };
 
   /// The link must outlive it.
-  explicit Inbox(ClientLink& link) : link_(link) {}
+  explicit Inbox(ClientLink& link, uint16_t channel = 0) : link_(link), channel_(channel) {}
   Inbox(const Inbox&) = delete;
   ~Inbox();
 
   /// By their tags.
   std::map<Bytes, Consumer, std::less<>>& consumers() { return consumers_; }
+  const std::map<Bytes, Consumer, std::less<>>& consumers() const { return consumers_; }
+  uint16_t channel() const { return channel_; }
   /// The tag is new. Nothing is handed out before start(), so that the protocol can answer first. The inbox must not
   /// be closed meanwhile. Errors: those of Session.
   Task<Result<Consumer*>> consume(Consumer consumer, proto::Consumer wanted);
@@ -70,6 +73,8 @@ class Inbox {
   void give_back(const Waiting& waiting, Sender::Settlement kind = proto::Command::Settle::GIVE_BACK);
 
   ClientLink& link_;
+  const uint16_t channel_;
+  const std::list<const Inbox*>::iterator listed_ = link_.inboxes.insert(link_.inboxes.end(), this);
   uint64_t checked_access_version_ = 0;
   std::map<Bytes, Consumer, std::less<>> consumers_;
   std::deque<Waiting> waiting_;

@@ -54,6 +54,12 @@ class QueueService final : public Service, public UserPrograms {
   explicit QueueService(ServiceContext context) : broker_(std::move(context)) {}
 
   Status listen(std::string_view port, const Address& address) override {
+    TRY_STATUS(open_port(port, address));
+    broker_.ports[std::string(port)] = address.port;
+    return {};
+  }
+
+  Status open_port(std::string_view port, const Address& address) {
     if (port == "amqp" || port == "stomp") {
       const auto serve = port == "amqp" ? serve_amqp : stomp::serve;
       return (port == "amqp" ? amqp_ : stomp_).listen(address, [this, serve](std::unique_ptr<Stream> stream) {

@@ -90,7 +90,7 @@ class Connection {
                           .user = greeting.user,
                           .from = pipeline.stream().remote_address(),
                           .on_progress = [this] { on_progress(); }}),
-        link_(broker, pipeline, session_),
+        link_(broker, pipeline, session_, "STOMP"),
         close_timer_(broker.context.executor),
         tasks_(broker.context.executor) {
     link_.version = greeting.version;
