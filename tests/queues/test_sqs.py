@@ -226,3 +226,7 @@ def test_curl_can_ask_and_a_page_from_elsewhere_cannot(cluster, sqs):
     assert queue.counts() == [1, 0, 0]
     for body in "", "Action=None", "Action=%", "Action=SendMessage&Action.1=x", "Action=CreateQueue&QueueName=%ff":
         assert requests.post(endpoint(cluster), data=body, timeout=60).status_code == 400
+
+
+def test_localstacks_health_check(cluster):
+    assert requests.get(endpoint(cluster) + "/_localstack/health", timeout=30).json()["services"]["sqs"] == "running"

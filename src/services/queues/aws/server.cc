@@ -135,6 +135,10 @@ std::unique_ptr<HttpServer> serve(Broker& broker, std::unique_ptr<Listener> list
   for (const HttpMethod method : {HttpMethod::get, HttpMethod::post})
     for (const std::string& path : {std::string("/"), fmt::format("/{}/", account), std::string("/queue/")})
       router.add(method, path, handler);
+  // Scripts and Testcontainers wait for this before they use the port.
+  router.add(HttpMethod::get, "/_localstack/health", [](HttpRequest) {
+    return finished(HttpResponse::json(200, R"({"services": {"sns": "running", "sqs": "running", "sts": "running"}})"));
+  });
   HttpServerOptions options;
   options.limits.body_bytes_max = request_bytes_max;
   options.connections_max = aws_connections_max;
