@@ -129,3 +129,40 @@ def test_a_topic_is_an_exchange_of_amqp(cluster, sns):
     channel.queue_bind(name := channel.queue_declare("", exclusive=True).method.queue, "both")
     sns.publish(TopicArn=topic, Message="bare")
     assert next_message(channel, name)[2] == b"bare"
+
+
+def test_maximum_message_size(sns, sqs):
+    topic = sns.create_topic(Name="sized", Attributes={"MaximumMessageSize": "1048576"})["TopicArn"]
+    queue = Queue(sqs, "sized")
+    subscribe(sns, topic, queue, RawMessageDelivery="true")
+    sns.publish(TopicArn=topic, Message="x" * 1048576)
+    assert len(queue.next()["Body"]) == 1048576
+    change = {"TopicArn": topic, "AttributeName": "MaximumMessageSize"}
+    assert code_of(sns.set_topic_attributes, **change, AttributeValue="1023") == "InvalidParameter"
+    sns.set_topic_attributes(**change, AttributeValue="1024")
+    assert code_of(sns.publish, TopicArn=topic, Message="x" * 1025) == "InvalidParameter"
+
+
+def test_subjects_and_tags_count_characters_and_a_message_may_have_any(sns, sqs):
+    tags = [{"Key": "語" * 128, "Value": "é" * 256}, {"Key": "short", "Value": ""}]
+    topic = sns.create_topic(Name="characters", Tags=tags)["TopicArn"]
+    assert sns.list_tags_for_resource(ResourceArn=topic)["Tags"] == tags
+    assert code_of(sns.tag_resource, ResourceArn=topic, Tags=[{"Key": "é" * 129, "Value": ""}]) == "InvalidParameter"
+    sns.untag_resource(ResourceArn=topic, TagKeys=[tags[0]["Key"]])
+    assert sns.list_tags_for_resource(ResourceArn=topic)["Tags"] == tags[1:]
+    queue = Queue(sqs, "characters")
+    subscribe(sns, topic, queue)
+    sns.publish(TopicArn=topic, Subject="é" * 100, Message="\x1b[1mbold")
+    notification = json.loads(queue.next()["Body"])
+    assert (notification["Subject"], notification["Message"]) == ("é" * 100, "\x1b[1mbold")
+    assert code_of(sns.publish, TopicArn=topic, Subject="é" * 101, Message="x") == "InvalidParameter"
+
+
+def test_attributes_of_a_queue_follow_the_model(sqs):
+    dead = Queue(sqs, "model-dead", KmsMasterKeyId="alias/key")
+    assert (dead.attributes()["KmsDataKeyReusePeriodSeconds"], dead.attributes()["SqsManagedSseEnabled"]) == ("300", "false")
+    policy = {"deadLetterTargetArn": dead.arn, "maxReceiveCount": 3}
+    assert json.loads(Queue(sqs, "model", RedrivePolicy={**policy, "other": None}).attributes()["RedrivePolicy"]) == policy
+    of_fifo = {"ContentBasedDeduplication": "true", "DeduplicationScope": "queue", "FifoThroughputLimit": "perQueue"}
+    for name, value in of_fifo.items():
+        assert code_of(dead.set_queue_attributes, Attributes={name: value}) == "InvalidAttributeName"

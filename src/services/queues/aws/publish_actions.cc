@@ -2,6 +2,7 @@
 #include <boost/json.hpp>
 
 #include "engine/base/base64.h"
+#include "engine/base/utf8.h"
 #include "engine/runtime/slices.h"
 #include "services/queues/aws/envelope.h"
 #include "services/queues/aws/filter_policy.h"
@@ -13,7 +14,7 @@ namespace asterism::queues::aws {
 
 namespace {
 
-constexpr size_t notification_bytes_max = 256 << 10, subject_bytes_max = 100, published_entries_max = 10;
+constexpr size_t subject_characters_max = 100, published_entries_max = 10;
 constexpr size_t parsed_bytes_per_work = 8;
 constexpr size_t unlimited_queues_max = 16'384, room_checks_at_once = 64;
 
@@ -25,6 +26,10 @@ struct Notification {
   Bytes deduplication_id{};  // for the queues, which may have other topics too
   size_t bytes = 0;
 };
+
+size_t message_bytes_max_of(const Topic& topic) {
+  return topic_message_size(sns_attribute(topic.arguments, "MaximumMessageSize")).value_or(standard_topic_message_size);
+}
 
 Checked<Bytes> text_for_queues(const Parameters& entry) {
   const BytesView message = entry.text("Message").value_or("");
@@ -58,11 +63,11 @@ Checked<void> read_ordering(const Parameters& entry, const Topic& topic, proto::
 
 Checked<Notification> notification_in(const Call& call, const Parameters& entry, const Topic& topic) {
   Notification made{.id = call.endpoint.new_uuid(), .subject = entry.text("Subject")};
-  if (made.subject &&
-      (made.subject->empty() || made.subject->size() > subject_bytes_max || made.subject->contains('\n')))
+  if (made.subject && (made.subject->empty() || !is_utf8(*made.subject) ||
+                       count_characters(*made.subject) > subject_characters_max || made.subject->contains('\n')))
     return invalid_parameter("Subject");
   TRY(made.text, text_for_queues(entry));
-  if (!is_xml_text(made.text)) return invalid_parameter("Message Reason: it has characters that SQS does not allow");
+  if (!is_utf8(made.text)) return invalid_parameter("Message Reason: it is not UTF-8");
   TRY(*made.envelope.mutable_attributes(), attributes_in(entry.map("MessageAttributes"), true));
   made.bytes = entry.text("Message")->size() + bytes_of(made.envelope.attributes());
   TRY_STATUS(read_ordering(entry, topic, made.envelope));
@@ -284,7 +289,7 @@ Task<Answer> publish(Call& call) {
   CO_TRY(const BytesView name, sns_resource(call, call.parameters.text("TargetArn") ? "TargetArn" : "TopicArn"));
   CO_TRY(const Topic topic, co_await find_topic(call, Bytes(name)));
   CO_TRY(const Notification notification, notification_in(call, call.parameters, topic));
-  if (notification.bytes > notification_bytes_max) co_return invalid_parameter("Message too long");
+  if (notification.bytes > message_bytes_max_of(topic)) co_return invalid_parameter("Message too long");
   CO_TRY_STATUS(co_await distribute(call, topic, {&notification, 1}));
   co_return published_json(notification);
 }
@@ -319,7 +324,7 @@ Task<Answer> publish_batch(Call& call) {
     successful.emplace_back(published_json(notification)).as_object()["Id"] = *entry.text("Id");
     notifications.push_back(std::move(notification));
   }
-  if (bytes > notification_bytes_max)
+  if (bytes > message_bytes_max_of(topic))
     co_return fault("BatchRequestTooLong", "The length of all the messages put together is more than the limit.");
   CO_TRY_STATUS(co_await distribute(call, topic, notifications));
   json::object answer;

@@ -60,7 +60,7 @@ constexpr BytesView reported[] = {"QueueArn",
                                   "ApproximateNumberOfMessagesDelayed",
                                   "CreatedTimestamp",
                                   "LastModifiedTimestamp"};
-constexpr BytesView standard_retention = "345600", tags_name = "tags";
+constexpr BytesView standard_retention = "345600", standard_key_reuse = "300", tags_name = "tags";
 constexpr int64_t receives_max = 1000;
 
 const Setting* setting_named(BytesView name) {
@@ -133,6 +133,7 @@ std::optional<BytesView> name_in_arn(BytesView service, BytesView arn) {
 
 BytesView QueueAttributes::text(BytesView name) const {
   if (const BytesView stored = arguments_.text(argument_for(name)); !stored.empty()) return stored;
+  if (name == "KmsDataKeyReusePeriodSeconds" && !text("KmsMasterKeyId").empty()) return standard_key_reuse;
   const Setting* setting = setting_named(name);
   return setting != nullptr && (!setting->needs_fifo || is_fifo(queue_)) ? setting->otherwise : "";
 }
@@ -255,20 +256,33 @@ void QueueAttributes::put(BytesView name, BytesView value) {
   arguments_.set(argument_for(name), Field::of_text(value));
 }
 
-FieldTable QueueAttributes::tags() const {
-  const Field* stored = arguments_.find(argument_for(tags_name));
-  return stored != nullptr ? FieldTable::in(*stored) : FieldTable();
-}
+FieldTable QueueAttributes::tags() const { return tags_in(arguments_.find(argument_for(tags_name))); }
 
 void QueueAttributes::set_tags(const FieldTable& tags) {
   arguments_.erase(argument_for(tags_name));
-  if (!tags.entries.empty()) arguments_.set(argument_for(tags_name), tags.as_field());
+  if (!tags.entries.empty()) arguments_.set(argument_for(tags_name), tags_field(tags));
+}
+
+/// A tag with a long key is stored without a name, as an array of its key and its value.
+Field tags_field(const FieldTable& tags) {
+  FieldTable stored = tags;
+  for (auto& [key, value] : stored.entries)
+    if (key.size() > UINT8_MAX) value = Field::of_array({Field::of_text(std::exchange(key, {})), value});
+  return stored.as_field();
+}
+
+FieldTable tags_in(const Field* stored) {
+  FieldTable tags = stored != nullptr ? FieldTable::in(*stored) : FieldTable();
+  for (auto& tag : tags.entries)
+    if (const std::vector<Field> pair = tag.second.items(); tag.first.empty() && pair.size() == 2)
+      tag = {pair[0].content, pair[1]};
+  return tags;
 }
 
 std::string add_tag(FieldTable& tags, BytesView key, BytesView value) {
-  constexpr size_t tags_max = 50, key_bytes_max = 128, value_bytes_max = 256;
-  if (key.empty() || key.size() > key_bytes_max || value.size() > value_bytes_max)
-    return "A tag's key has 1 to 128 bytes, and its value at most 256.";
+  constexpr size_t tags_max = 50, key_characters_max = 128, value_characters_max = 256;
+  if (key.empty() || count_characters(key) > key_characters_max || count_characters(value) > value_characters_max)
+    return "A tag's key has 1 to 128 characters, and its value at most 256.";
   tags.set(key, Field::of_text(value));
   return tags.entries.size() > tags_max ? "Too many tags: there may be 50." : "";
 }

@@ -56,6 +56,9 @@ class QueueAttributes {
   FieldTable arguments_;
 };
 
+/// Tags as they are stored among arguments. A key may be longer than a name of an encoded table. `stored` may be null.
+Field tags_field(const FieldTable& tags);
+FieldTable tags_in(const Field* stored);
 /// Adds or replaces one. Empty if it is valid, and else the reason why not.
 std::string add_tag(FieldTable& tags, BytesView key, BytesView value);
 

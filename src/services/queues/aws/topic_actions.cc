@@ -14,10 +14,7 @@ constexpr BytesView topic_tags = "x-sns-tags";
 constexpr BytesView kept_attributes[] = {"DisplayName",      "Policy",        "DeliveryPolicy",     "KmsMasterKeyId",
                                          "SignatureVersion", "TracingConfig", "FifoThroughputScope"};
 
-FieldTable tags_of(const FieldTable& arguments) {
-  const Field* stored = arguments.find(topic_tags);
-  return stored != nullptr ? FieldTable::in(*stored) : FieldTable();
-}
+FieldTable tags_of(const FieldTable& arguments) { return tags_in(arguments.find(topic_tags)); }
 
 Checked<void> add_topic_tags(const Call& call, FieldTable& arguments) {
   FieldTable tags = tags_of(arguments);
@@ -28,7 +25,7 @@ Checked<void> add_topic_tags(const Call& call, FieldTable& arguments) {
     if (const std::string problem = add_tag(tags, key, tag.text("Value").value_or("")); !problem.empty())
       return invalid_parameter("Tags Reason: {}", problem);
   }
-  if (!keys.empty()) arguments.set(topic_tags, tags.as_field());
+  if (!keys.empty()) arguments.set(topic_tags, tags_field(tags));
   return {};
 }
 
@@ -36,7 +33,10 @@ Checked<void> set_topic_attribute(FieldTable& arguments, BytesView topic, BytesV
   const bool is_flag = name == "ContentBasedDeduplication" && is_fifo(topic);
   const bool is_feedback =
       name.size() < 64 && (name.ends_with("FeedbackRoleArn") || name.ends_with("FeedbackSampleRate"));
-  if (!is_flag && !is_feedback && std::ranges::count(kept_attributes, name) == 0)
+  const bool is_size = name == "MaximumMessageSize";
+  if (is_size && !topic_message_size(value))
+    return invalid_parameter("{}: Invalid value [{}]. Must be an integer from 1024 to 1048576.", name, value);
+  if (!is_flag && !is_size && !is_feedback && std::ranges::count(kept_attributes, name) == 0)
     return invalid_parameter("AttributeName");
   if (is_flag && folded(value) != "true" && folded(value) != "false")
     return invalid_parameter("{}: Invalid value [{}]. Must be true or false.", name, value);
@@ -161,7 +161,7 @@ Task<Answer> untag_resource(Call& call) {
   return change_topic(call, "ResourceArn", [&call](Topic& topic) {
     FieldTable tags = tags_of(topic.arguments);
     for (const BytesView key : call.parameters.texts("TagKeys")) tags.erase(key);
-    topic.arguments.set(topic_tags, tags.as_field());
+    topic.arguments.set(topic_tags, tags_field(tags));
     return Checked<void>();
   });
 }

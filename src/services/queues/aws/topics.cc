@@ -1,6 +1,7 @@
 #include "services/queues/aws/topics.h"
 
 #include <boost/json.hpp>
+#include <charconv>
 
 #include "engine/base/hash.h"
 #include "engine/base/utf8.h"
@@ -94,6 +95,13 @@ Answer sns_page(const Call& call, std::string_view member, json::array items) {
 std::string subscription_arn(const Call& call, const Binding& binding) {
   const Bytes both = binding.source + '\0' + binding.destination;
   return arn_of("sns", call.region, binding.source + ":" + uuid_of(xxh3(both), xxh3(both, 1)));
+}
+
+std::optional<size_t> topic_message_size(BytesView digits) {
+  size_t bytes = 0;
+  const auto [end, error] = std::from_chars(digits.begin(), digits.end(), bytes);
+  if (error != std::errc() || end != digits.end() || bytes < 1024 || bytes > sqs_message_bytes_max) return std::nullopt;
+  return bytes;
 }
 
 }  // namespace asterism::queues::aws

@@ -37,4 +37,8 @@ Task<Checked<std::vector<Topic>>> all_topics(Call& call);
 Answer sns_page(const Call& call, std::string_view member, json::array items);
 std::string subscription_arn(const Call& call, const Binding& binding);
 
+inline constexpr size_t standard_topic_message_size = 256 << 10;
+/// A value of the attribute MaximumMessageSize. None unless it is 1 KiB to 1 MiB.
+std::optional<size_t> topic_message_size(BytesView digits);
+
 }  // namespace asterism::queues::aws
