@@ -33,6 +33,14 @@ def test_messages_are_published_looked_at_moved_and_purged(cluster):
     assert missing.returncode == 1 and "queue declare dead" in missing.stderr
 
 
+def test_publishing_lines_names_the_first_that_is_refused(cluster):
+    queue_command(cluster, "declare", "lines", "--argument", "x-max-length-bytes=6", "--argument", "x-overflow=reject-publish")
+    done = subprocess.run([ASTERISM, "queue", "publish", "lines", "--data", cluster.data], input="one\n\ntoo long\ntwo\n",
+                          capture_output=True, text=True, timeout=120)
+    assert done.returncode == 1 and "line 3: a queue has reached" in done.stderr and "1 line behind it" in done.stderr
+    assert bodies(confirming(cluster), "lines") == [b"one", b"", b"two"]
+
+
 def test_a_move_into_a_full_queue_loses_nothing(cluster):
     channel = confirming(cluster)
     channel.queue_declare("source")

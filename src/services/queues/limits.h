@@ -46,6 +46,8 @@ inline constexpr size_t vhost_policies_max = 256;
 
 /// Unacknowledged messages of a consumer that has named no prefetch; of one that has.
 inline constexpr uint32_t window_max = 5000, prefetch_max = 65'535;
+/// Messages in one request of `asterism queue publish`.
+inline constexpr size_t published_at_once_max = 1000;
 inline constexpr size_t name_bytes_max = 255;
 inline constexpr size_t arguments_bytes_max = 16 << 10;
 /// With its properties a message fits into one command of a group.

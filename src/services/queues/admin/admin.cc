@@ -4,6 +4,7 @@
 
 #include "engine/base/base64.h"
 #include "engine/base/utf8.h"
+#include "engine/runtime/slices.h"
 #include "front/access/resource_pattern.h"
 #include "services/queues/settings.h"
 #include "services/queues/store/named_policies.h"
@@ -244,29 +245,48 @@ Task<Status> Admin::delete_policy(Bytes vhost, Bytes name) {
   co_return Status();
 }
 
+Status check_taken(const Receipt& receipt) {
+  if (!receipt.is_refused) return {};
+  return fail(ErrorCode::invalid_argument,
+              "a queue has reached its maximal length, or is local to a node that is down");
+}
+
 Task<Result<bool>> Admin::publish(Bytes vhost, Bytes exchange, const json::object& body) {
   JsonMembers members(body);
-  const Bytes key = members.text("routing_key"), encoding = members.text("payload_encoding", "string");
-  Bytes payload = members.text("payload");
-  Properties properties = members.properties("properties");
+  std::vector<Bytes> payloads{members.text("payload")};
   CO_TRY_STATUS(members.status);
+  CO_TRY(const auto receipts, co_await publish_each(std::move(vhost), std::move(exchange), body, std::move(payloads)));
+  CO_TRY_STATUS(check_taken(receipts.front()));
+  co_return receipts.front().is_routed;
+}
+
+Task<Result<std::vector<Receipt>>> Admin::publish_each(Bytes vhost, Bytes exchange, const json::object& body,
+                                                       std::vector<Bytes> payloads) {
+  JsonMembers members(body);
+  const Bytes key = members.text("routing_key"), encoding = members.text("payload_encoding", "string");
+  const Properties properties = members.properties("properties");
+  CO_TRY_STATUS(members.status);
+  if (payloads.size() > published_at_once_max)
+    co_return fail(ErrorCode::too_large, "a request has at most {} messages", published_at_once_max);
   if (encoding != "string" && encoding != "base64")
     co_return fail(ErrorCode::invalid_argument, "'payload_encoding' must be string or base64");
-  if (encoding == "base64" && !payload.empty() && !from_base64(std::exchange(payload, {}), payload, SIZE_MAX))
-    co_return fail(ErrorCode::invalid_argument, "'payload' is not base64");
+  for (Bytes& payload : payloads)
+    if (encoding == "base64" && !payload.empty() && !from_base64(std::exchange(payload, {}), payload, SIZE_MAX))
+      co_return fail(ErrorCode::invalid_argument, "'payload' is not base64");
   if (broker_.groups.lacks_disk()) co_return has_no_room();
   Session session = session_in(vhost);
   CO_TRY_STATUS(session.check_user_id(properties));
   CO_TRY_STATUS(properties.check_copies());
-  CO_TRY(const Publication publication,
-         Publication::of({.exchange = exchange, .routing_key = key, .body = payload}, std::move(properties)));
-  const auto receipt = std::make_shared<Receipt>();
-  CO_TRY_STATUS(co_await session.publish(publication, receipt));
+  const auto receipts = std::make_shared<std::vector<Receipt>>(payloads.size());
+  Slicer slicer;
+  for (size_t i = 0; i < payloads.size(); ++i) {
+    co_await slicer.after_call();
+    CO_TRY(const Publication publication,
+           Publication::of({.exchange = exchange, .routing_key = key, .body = payloads[i]}, properties));
+    CO_TRY_STATUS(co_await session.publish(publication, {receipts, &(*receipts)[i]}));
+  }
   CO_TRY_STATUS(co_await session.sender().drain());
-  if (receipt->is_refused)
-    co_return fail(ErrorCode::invalid_argument,
-                   "a queue has reached its maximal length, or is local to a node that is down");
-  co_return receipt->is_routed;
+  co_return *receipts;
 }
 
 Task<Result<json::array>> Admin::get(Bytes vhost, Bytes queue, const json::object& body) {

@@ -11,6 +11,9 @@ namespace asterism::queues {
 Result<QueueDeclaration> queue_from_json(Bytes name, const json::object& body);
 Result<proto::Exchange> exchange_from_json(Bytes name, const json::object& body);
 
+/// Errors: invalid_argument if a queue has refused the message.
+Status check_taken(const Receipt& receipt);
+
 /// For one request. Bodies and answers are those of RabbitMQ's management API. Lists have what the user has any
 /// permission for; an empty `vhost` stands for all. Errors: those of Session.
 class Admin {
@@ -63,6 +66,9 @@ class Admin {
 
   /// Whether a queue has taken it.
   Task<Result<bool>> publish(Bytes vhost, Bytes exchange, const json::object& body);
+  /// One message for each of the `payloads`, with the body's other members. Returns their receipts.
+  Task<Result<std::vector<Receipt>>> publish_each(Bytes vhost, Bytes exchange, const json::object& body,
+                                                  std::vector<Bytes> payloads);
   Task<Result<json::array>> get(Bytes vhost, Bytes queue, const json::object& body);
   /// Moves up to so many ready messages, and returns their number. After an error some may be in both queues.
   Task<Result<uint64_t>> move(Bytes vhost, Bytes from, Bytes to, uint64_t most);

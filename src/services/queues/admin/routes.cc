@@ -60,6 +60,19 @@ RouteAnswer publish_route(Admin& admin, JsonCall& call) {
   co_return json::object{{"routed", is_routed}};
 }
 
+/// "published": the messages before the first that is refused, or that no queue takes. "later": those that are
+/// stored behind it.
+RouteAnswer publish_each_route(Admin& admin, JsonCall& call) {
+  CO_TRY(const auto receipts,
+         co_await admin.publish_each(vhost_in(call), call.text("exchange"), call.body, call.texts("payloads")));
+  const auto is_stored = [](const Receipt& each) { return each.is_routed && !each.is_refused; };
+  const auto failed = std::ranges::find_if_not(receipts, is_stored);
+  json::object answer{{"published", failed - receipts.begin()},
+                      {"later", std::count_if(failed, receipts.end(), is_stored)}};
+  if (failed != receipts.end() && failed->is_refused) answer["refusal"] = check_taken(*failed).error().message;
+  co_return answer;
+}
+
 RouteAnswer get_route(Admin& admin, JsonCall& call) {
   json::object answer;
   CO_TRY(answer["messages"], co_await admin.get(vhost_in(call), call.text("name"), call.body));
@@ -148,6 +161,9 @@ std::vector<ServiceRoute> queue_routes(Broker& broker) {
       route("declare", declare_route, {name, {"durable", flag}, {"arguments"}}),
       route("publish", publish_route,
             {{"exchange", text}, {"routing_key", text}, {"payload", text}, {"payload_encoding", text}, {"properties"}}),
+      route(
+          "publish-each", publish_each_route,
+          {{"exchange", text}, {"routing_key", text}, {"payloads", texts}, {"payload_encoding", text}, {"properties"}}),
       route("get", get_route, {name, {"count", number}, {"ackmode", text}, {"truncate", number}}),
       route("access-key", access_key_route, {{"role", text}}, {"SHOW ACCESS KEY", {"role"}}),
       route("export", export_route, {}),

@@ -13,6 +13,7 @@
 #include "front/command/output.h"
 #include "front/command/progress_bar.h"
 #include "front/command/run_task.h"
+#include "services/queues/limits.h"
 #include "services/queues/message/message.h"
 
 namespace asterism {
@@ -157,22 +158,59 @@ Status declare_queue(const QueueOptions& options) {
   return calls.tell(queue, fmt::format("the queue {} is declared", text_member(queue, "name")));
 }
 
-/// Of standard input. A line that is too long is passed on unfinished, to be refused.
-Status publish_lines(const std::function<Status(const std::string&)>& publish) {
+/// Of standard input: the lines that have arrived together, as far as they fit into a request. A line that is too long
+/// is passed on alone and unfinished, to be refused.
+Status publish_lines(const std::function<Status(const std::vector<BytesView>&)>& publish) {
   if (is_terminal(0)) print_error("each line that you type is a message; Ctrl-D ends");
-  Bytes rest;
-  for (uint64_t number = 1;; ++number) {
-    while (!rest.contains('\n') && rest.size() <= published_bytes_max) {
-      TRY(const Bytes more, read_descriptor(0, 4096));
+  Bytes input;
+  while (true) {
+    while (!input.contains('\n') && input.size() <= published_bytes_max) {
+      TRY(const Bytes more, read_descriptor(0, 64 << 10));
       if (more.empty()) break;
-      rest += more;
+      input += more;
     }
-    if (rest.empty()) return {};
-    const size_t size = std::min(rest.find('\n'), rest.size() - 1) + 1;
-    if (const Status done = publish(Bytes(without_line_end(BytesView(rest).substr(0, size)))); !done)
-      return fail(done.error().code, "line {}: {}", number, done.error().message);
-    rest.erase(0, size);
+    if (input.empty()) return {};
+    size_t taken = std::min(input.find('\n'), input.size() - 1) + 1;
+    std::vector<BytesView> lines{without_line_end(BytesView(input).substr(0, taken))};
+    while (lines.size() < queues::published_at_once_max) {
+      const size_t end = input.find('\n', taken);
+      if (end >= published_bytes_max) break;
+      lines.push_back(without_line_end(BytesView(input).substr(taken, end + 1 - taken)));
+      taken = end + 1;
+    }
+    TRY_STATUS(publish(lines));
+    input.erase(0, taken);
   }
+}
+
+/// Nodes of earlier releases lack the route publish-each, and take one message at a time.
+Result<json::object> publish_bodies(QueueCalls& calls, json::object request, const std::vector<BytesView>& bodies) {
+  json::array& payloads = request["payloads"].emplace_array();
+  for (const BytesView body : bodies) payloads.emplace_back(to_base64(body));
+  Result<json::object> answer = calls.ask("publish-each", request);
+  if (answer || answer.error().code != ErrorCode::unsupported) return answer;
+  request.erase("payloads");
+  size_t published = 0;
+  for (; published < bodies.size(); ++published) {
+    request["payload"] = to_base64(bodies[published]);
+    const Result<json::object> one = calls.ask("publish", request);
+    if (!one) return json::object{{"published", published}, {"refusal", one.error().message}};
+    if (one->at("routed") != true) break;
+  }
+  return json::object{{"published", published}};
+}
+
+/// Why a message of the answer was not published.
+std::unexpected<Error> not_published(const QueueOptions& options, const json::object& answer) {
+  const int64_t later = integer_member(answer, "later");
+  const std::string more = later == 0 ? "" : fmt::format("; {} behind it went in", plural(later, "line"));
+  if (answer.contains("refusal"))
+    return fail(ErrorCode::invalid_argument, "{}{}", text_member(answer, "refusal"), more);
+  if (options.exchange.empty())
+    return fail(ErrorCode::not_found, "there is no queue {0}: asterism queue declare {0} makes it{1}", options.name,
+                more);
+  return fail(ErrorCode::not_found, "the exchange {} routes the key '{}' to no queue{}", options.exchange, options.name,
+              more);
 }
 
 Status publish_messages(const QueueOptions& options) {
@@ -190,21 +228,20 @@ Status publish_messages(const QueueOptions& options) {
   request["properties"] = std::move(properties);
   ProgressBar bar(!options.json);
   uint64_t published = 0;
-  const auto publish = [&](const std::string& body) -> Status {
-    if (body.size() > published_bytes_max)
+  const auto publish = [&](const std::vector<BytesView>& bodies) -> Status {
+    if (bodies.front().size() > published_bytes_max)
       return fail(ErrorCode::too_large, "this command publishes at most {} KiB: use an AMQP client",
                   published_bytes_max >> 10);
-    request["payload"] = to_base64(body);
-    TRY(const json::object answer, calls.ask("publish", request));
-    if (answer.at("routed") != true && options.exchange.empty())
-      return fail(ErrorCode::not_found, "there is no queue {0}: asterism queue declare {0} makes it", options.name);
-    if (answer.at("routed") != true)
-      return fail(ErrorCode::not_found, "the exchange {} routes the key '{}' to no queue", options.exchange,
-                  options.name);
-    if (++published % 256 == 0) bar.show(-1, plural(with_commas(published), "message"));
+    TRY(const json::object answer, publish_bodies(calls, request, bodies));
+    const auto count = static_cast<uint64_t>(integer_member(answer, "published"));
+    published += count;
+    if (count < bodies.size()) return not_published(options, answer);
+    if (published >= queues::published_at_once_max) bar.show(-1, plural(with_commas(published), "message"));
     return {};
   };
-  TRY_STATUS(options.body ? publish(*options.body) : publish_lines(publish));
+  const Status done = options.body ? publish({*options.body}) : publish_lines(publish);
+  if (!done && !options.body) return fail(done.error().code, "line {}: {}", published + 1, done.error().message);
+  TRY_STATUS(done);
   bar.clear();
   return calls.tell({{"published", published}}, plural(with_commas(published), "message") + " published");
 }
