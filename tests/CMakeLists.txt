@@ -366,6 +366,12 @@ add_test(NAME extra.librdkafka CONFIGURATIONS extra COMMAND /usr/bin/python3 tes
 # Runs where ASTERISM_PIKA names a checkout of pika.
 add_test(NAME extra.pika CONFIGURATIONS extra COMMAND /usr/bin/python3 tests/extra/drivers/pika_suite.py
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+# Runs where ASTERISM_RABBITMQ names the program rabbitmq-server.
+add_test(NAME extra.rabbitmq CONFIGURATIONS extra
+         COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider tests/extra/test_beside_rabbitmq.py
+         WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+set_tests_properties(extra.rabbitmq PROPERTIES TIMEOUT 3600 LABELS extra RESOURCE_LOCK cluster
+                     ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism;ASTERISM_BUILD=${CMAKE_BINARY_DIR}")
 # They run where ASTERISM_REDIS names the source of Redis 7.0, and ASTERISM_KAZOO a checkout of kazoo.
 add_test(NAME extra.redis CONFIGURATIONS extra COMMAND /usr/bin/python3 tests/extra/drivers/redis_suite.py
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
