@@ -508,7 +508,8 @@ void Host::take_snapshot(Group& group) {
   if (group.batch || !applies_) return;  // the machine may hold half an entry
   StoredMap* map = group.machine.stored_map();
   if (map != nullptr && map->applied() < meta.index) return;  // a copy has arrived, and is about to replace the map
-  group.wants_snapshot = map != nullptr && map->holds_much();
+  const bool is_being_read = group.seat && group.seat->reader != nullptr;  // a query has given way, perhaps in a scan
+  group.wants_snapshot = map != nullptr && (map->holds_much() || is_being_read);
   if (group.wants_snapshot) return begin_checkpoint(group);
   ++counters_.snapshots;
   group.work_since_snapshot = {};
