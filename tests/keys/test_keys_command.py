@@ -213,6 +213,14 @@ def test_an_import_goes_on_when_its_node_dies(cluster, source, from_file):
     assert content(own(cluster)) == content(real())
 
 
+def test_a_key_that_is_evicted_while_it_is_written_does_not_appear_in_part(cluster, source):
+    real().rpush("long", *(bytes(10_000) for _ in range(900)))
+    own(cluster).execute_command("CONFIG", "SET", "maxmemory", "5mb", "maxmemory-policy", "volatile-lru")
+    done = subprocess.run([ASTERISM, "keys", "import", SOURCE_URL, "--data", cluster.data], capture_output=True, timeout=120)
+    own(cluster).execute_command("CONFIG", "SET", "maxmemory", "0", "maxmemory-policy", "noeviction")
+    assert done.returncode == 1 and b"has evicted or deleted a key" in done.stderr and own(cluster).keys() == []
+
+
 def test_what_is_not_imported_is_named(cluster, source):
     real().function_load("#!lua name=shop\nredis.register_function('one', function() return 1 end)")
     real().rpush("too large", "first", "x" * (15 << 20), "last")

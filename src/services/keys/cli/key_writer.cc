@@ -37,6 +37,12 @@ std::vector<uint32_t> find_tags_of_slots() {
   return tags;
 }
 
+std::unexpected<Error> lost_draft() {
+  return fail(ErrorCode::invalid_argument,
+              "the target has evicted or deleted a key while it was written: raise its maxmemory, or set "
+              "maxmemory-policy noeviction");
+}
+
 }  // namespace
 
 KeyWriter::KeyWriter(RealCore& core, KeysTarget& client, Options options)
@@ -100,6 +106,7 @@ Status KeyWriter::begin(const rdb::Key& key) {
   key_ = key;
   draft_.clear();
   has_expiring_field_ = false;
+  steps_ = 0;
   return {};
 }
 
@@ -137,6 +144,7 @@ Status KeyWriter::end() {
     if (!options_.replaces) set.push_back("NX");
     return finish({.commands = {std::move(set)}});
   }
+  if (steps_ > 1 && !may_lose_draft_) TRY_STATUS(queue({"PTTL", draft_}));
   // A collection without members is no key, in Redis too.
   if (draft_.empty()) {
     counts_.expired += has_expiring_field_;
@@ -152,8 +160,9 @@ Status KeyWriter::end() {
 Status KeyWriter::queue_step() {
   if (!step_) return {};
   rdb::Step step = *std::exchange(step_, std::nullopt);
-  const bool is_first = draft_.empty();
+  const bool is_first = ++steps_ == 1;
   if (is_first) draft_ = draft_name_for(key_->name);
+  if (is_first) may_lose_draft_ = step.command == "HSETEX";
   KeysCommand command{Bytes(step.command)};
   if (!step.subcommand.empty()) command.emplace_back(step.subcommand);
   command.push_back(draft_);
@@ -254,6 +263,12 @@ Result<boost::json::array> KeyWriter::await_replies(Task<Result<boost::json::arr
 Status KeyWriter::send_building() {
   if (building_.empty()) return {};
   TRY(const boost::json::array replies, await_replies(client_.run_all(std::exchange(building_, {}))));
+  // Only PTTL answers -1: a later piece has created the draft anew, without the lifetime that the first gave it.
+  if (std::ranges::count(replies, boost::json::value(-1)) > 0) {
+    for (const Bytes& draft : std::exchange(open_drafts_, {})) building_.push_back({"DEL", draft});
+    TRY_STATUS(send_building());
+    return lost_draft();
+  }
   // Of these commands only XCLAIM answers with an array, which is empty if the stream lacks the entry.
   counts_.dropped_pending +=
       static_cast<uint64_t>(std::ranges::count(replies, boost::json::value(boost::json::array())));
@@ -274,6 +289,8 @@ Status KeyWriter::send_finished() {
     if ((first == 1 || key.has_expiring_field) && error == "ERR no such key") {
       // The time of the key or of all its fields has come since it was read, which has deleted the draft.
       ++counts_.expired;
+    } else if (error == "ERR no such key") {
+      return lost_draft();
     } else if (error) {
       return fail(ErrorCode::invalid_argument, "{}", *error);
     } else if (last.is_null() || last == 0) {

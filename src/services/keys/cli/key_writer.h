@@ -90,7 +90,9 @@ class KeyWriter final : public rdb::Sink {
   Bytes draft_;                    // empty until the key's first command is queued
   std::optional<rdb::Step> step_;  // not queued yet, so that further members can join it
   size_t step_cost_ = 0;
+  size_t steps_ = 0;  // that were queued for the key
   bool has_expiring_field_ = false;
+  bool may_lose_draft_ = false;  // rightly, since all its fields so far may expire
 
   std::vector<KeysCommand> building_;
   std::vector<Finished> finished_;
