@@ -46,6 +46,9 @@ class FollowRun {
       return refuse("another import has taken over the keyspace");
     if (!entry_.begins() && settings.expiry_held_until_ms <= stage_.now_ms)
       return refuse("the cluster has not heard of this import for {} s, so keys may have expired", lease_ms / 1000);
+    // A later INCR or APPEND would find its key missing, and leave a wrong value.
+    if (settings.bytes_max != 0 && settings.policy != EvictionPolicy::none && !entry_.ends())
+      return refuse("the target evicts keys: set maxmemory-policy noeviction until the switch");
     return store_follower(entry_.follower(), stage_.now_ms + lease_ms);
   }
 

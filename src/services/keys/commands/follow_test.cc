@@ -79,6 +79,13 @@ TEST_F(Following, HoldsTheExpiryOfFields) {
   EXPECT_EQ(db("HKEYS h"), "[b]");
 }
 
+TEST_F(Following, IsRefusedWhileKeysAreEvicted) {
+  db.head.settings.bytes_max = 1 << 20;
+  db.head.settings.policy = EvictionPolicy::volatile_ttl;
+  EXPECT_THAT(apply(entry_of({{1, {"INCR n"}}})), testing::HasSubstr("the target evicts keys"));
+  EXPECT_EQ(db("EXISTS n"), "0");
+}
+
 TEST_F(Following, RefusesWritesAfterItsLeaseOrAnotherFollower) {
   EXPECT_EQ(apply(entry_of({{1, {"SET a 1 PXAT 5"}}})), "1");
   db.now_ms += lease_ms;
