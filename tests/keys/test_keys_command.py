@@ -223,7 +223,7 @@ def test_a_key_that_is_evicted_while_it_is_written_does_not_appear_in_part(clust
 
 def test_what_is_not_imported_is_named(cluster, source):
     real().function_load("#!lua name=shop\nredis.register_function('one', function() return 1 end)")
-    real().rpush("too large", "first", "x" * (15 << 20), "last")
+    real().sadd("too large", "first", "x" * (15 << 20), "last")
     real().xadd("trimmed", {"a": 1}, "1-1")
     real().xgroup_create("trimmed", "group", "0")
     real().xreadgroup("group", "ada", {"trimmed": ">"})

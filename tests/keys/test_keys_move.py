@@ -64,6 +64,17 @@ def following(cluster, *words):
             run.reader.join()
 
 
+def test_large_values_move_in_and_out(cluster, source):  # noqa: F811
+    value = random.Random(1).randbytes(15 << 20)
+    real().rpush("jobs", "first", value, "last")
+    with following(cluster, "import", SOURCE_URL) as run:
+        real().hset("page", "body", value)
+        assert run.switch() == 0
+    assert "2 keys exported" in keys(cluster, "export", SOURCE_URL, "--flush")
+    for side in own(cluster), real():
+        assert side.lrange("jobs", 0, -1) == [b"first", value, b"last"] and side.hget("page", "body") == value
+
+
 def some_writes(chance):
     """Most of them give another result if they are lost or repeated. Keys that meet in a command share a slot."""
     tag = f"{{{chance.randrange(12)}}}"

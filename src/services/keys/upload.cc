@@ -23,6 +23,7 @@ Result<std::optional<Bytes>> Upload::add(const JsonCall& call) {
   if (at == 0) {
     number_ = call.number("upload");
     gathered_.clear();
+    gathered_.reserve(size);
   }
   if (number_ != call.number("upload") || at != gathered_.size())
     return fail(ErrorCode::not_found, "this node lacks the earlier parts of the message");

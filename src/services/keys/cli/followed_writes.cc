@@ -60,8 +60,8 @@ Status FollowedWrites::add(BytesView request) {
     is_in_transaction_ = is_word(name, "multi");
   else if (!is_any_word(name, {"ping", "replconf", "publish", "spublish"}))
     TRY_STATUS(add_write());
-  if (open_bytes_ > keys::request_bytes_max)
-    return fail(ErrorCode::too_large, "a command or transaction is larger than {}", size_text(keys::request_bytes_max));
+  if (open_bytes_ > keys::large_bytes_max)
+    return fail(ErrorCode::too_large, "a command or transaction is larger than {}", size_text(keys::large_bytes_max));
   if (!is_in_transaction_) close_writes();
   return {};
 }

@@ -37,6 +37,13 @@ std::vector<uint32_t> find_tags_of_slots() {
   return tags;
 }
 
+/// Of a set or a sorted set, or the name of a field.
+bool has_long_member(const KeysCommand& command) {
+  const bool is_of_hash = command[0].starts_with("HSET");
+  if (!is_of_hash && command[0] != "SADD" && command[0] != "ZADD") return false;
+  return command[command.size() - (is_of_hash ? 2 : 1)].size() > keys::request_bytes_max;
+}
+
 std::unexpected<Error> lost_draft() {
   return fail(ErrorCode::invalid_argument,
               "the target has evicted or deleted a key while it was written: raise its maxmemory, or set "
@@ -173,10 +180,12 @@ Status KeyWriter::queue_step() {
   } else {
     size_t bytes = 0;
     for (const Bytes& word : command) bytes += word.size();
-    if (bytes > keys::request_bytes_max)
+    if (bytes + command.size() * varint_bytes_max > keys::large_bytes_max)
+      return abandon_key("one of its values is larger than " + size_text(keys::large_bytes_max));
+    if (has_long_member(command))
       return abandon_key("one of its members is larger than " + size_text(keys::request_bytes_max));
     if (command.size() > gathered_words_max) return abandon_key("one of its entries has too many fields");
-    TRY_STATUS(queue_through_script(command));
+    TRY_STATUS(bytes > keys::request_bytes_max ? send_large(std::move(command)) : queue_through_script(command));
   }
   return is_first ? queue({"EXPIRE", draft_, draft_lifetime_s}) : Status();
 }
@@ -191,6 +200,12 @@ Status KeyWriter::queue_through_script(const KeysCommand& command) {
       TRY_STATUS(queue({"APPEND", gathered, word.substr(at, rdb::Input::piece_bytes_max)}));
   }
   return queue(std::move(eval));
+}
+
+Status KeyWriter::send_large(KeysCommand command) {
+  TRY_STATUS(flush());
+  if (!options_.only_checks) TRY_STATUS(await_replies(client_.add_large(std::move(command))));
+  return {};
 }
 
 Status KeyWriter::abandon_key(const std::string& reason) {

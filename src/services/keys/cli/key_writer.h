@@ -65,6 +65,7 @@ class KeyWriter final : public rdb::Sink {
   Status queue_step();
   Status queue(KeysCommand command);
   Status queue_through_script(const KeysCommand& command);
+  Status send_large(KeysCommand command);
   Status make_room(size_t cost);
   Status finish(Finished finished);
   Status abandon_key(const std::string& reason);

@@ -99,23 +99,34 @@ Task<Result<boost::json::object>> KeysClient::call_patiently(std::string path, b
       {.path = std::move(path), .body = std::move(body), .repeatable = true, .limit = limit, .patience = patience});
 }
 
-Task<Status> KeysClient::send_parts(const std::string& path, boost::json::object body, BytesView message) {
+Task<Status> KeysClient::send_parts(const std::string& path, boost::json::object body, BytesView message,
+                                    bool is_repeatable) {
+  // The node passes all of it on before it answers the last part.
+  const Duration limit = upload_call_limit + 250ms * (message.size() >> 20);
   body["upload"] = random_id();
   body["size"] = message.size();
   for (size_t at = 0; at < message.size(); at += keys::Upload::part_bytes_max) {
     body["at"] = at;
     body["part"] = to_base64(message.substr(at, keys::Upload::part_bytes_max));
-    CO_TRY_STATUS(co_await call_patiently(path, body, upload_call_limit));
+    RouteCall once{.path = path, .body = body, .limit = limit};
+    CO_TRY_STATUS(co_await (is_repeatable ? call_patiently(path, body, limit) : routes_.call(std::move(once))));
   }
   co_return Status();
 }
 
 Task<Status> KeysClient::upload(std::string path, boost::json::object body, Bytes message) {
   for (size_t attempt = 1;; ++attempt) {
-    const Status sent = co_await send_parts(path, body, message);
+    const Status sent = co_await send_parts(path, body, message, true);
     // After not_found, the node that had the first parts has failed.
     if (sent || sent.error().code != ErrorCode::not_found || attempt == upload_attempts_max) co_return sent;
   }
+}
+
+Task<Result<boost::json::array>> KeysClient::add_large(KeysCommand command) {
+  const Bytes packed = keys::resp::pack(std::vector<BytesView>(command.begin(), command.end()));
+  const boost::json::object body{{"cluster", is_cluster}, {"database", database}};
+  CO_TRY_STATUS(co_await send_parts("/keys/write", body, packed, false));
+  co_return boost::json::array();
 }
 
 Task<Status> KeysClient::follow(const keys::proto::Follow& message) {

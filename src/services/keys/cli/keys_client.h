@@ -22,6 +22,7 @@ class KeysClient final : public KeysTarget {
   static Result<KeysClient> open(RealCore& core, const std::string& data);
 
   Task<Result<boost::json::array>> run(std::vector<KeysCommand> commands) override;
+  Task<Result<boost::json::array>> add_large(KeysCommand command) override;
   Task<Result<uint64_t>> count_keys() override;
   Task<Status> delete_all() override;
   Task<Result<boost::json::object>> overview();
@@ -37,7 +38,7 @@ class KeysClient final : public KeysTarget {
  private:
   KeysClient(RouteClient routes, Random& random) : routes_(std::move(routes)), random_(&random) {}
 
-  Task<Status> send_parts(const std::string& path, boost::json::object body, BytesView message);
+  Task<Status> send_parts(const std::string& path, boost::json::object body, BytesView message, bool is_repeatable);
 
   RouteClient routes_;
   Random* random_;

@@ -19,6 +19,8 @@ class KeysTarget {
   virtual Task<Result<boost::json::array>> run(std::vector<KeysCommand> commands) = 0;
   /// The same, but the first error reply becomes the error invalid_argument.
   Task<Result<boost::json::array>> run_all(std::vector<KeysCommand> commands);
+  /// As run_all(), for one command of up to large_bytes_max that adds to a key. Its reply is left out.
+  virtual Task<Result<boost::json::array>> add_large(KeysCommand command) = 0;
   /// Of all databases.
   virtual Task<Result<uint64_t>> count_keys() = 0;
   /// Errors also: already_exists.

@@ -15,7 +15,7 @@ RedisFollower::RedisFollower(const KeysOptions& options, RealCore& core, KeysCli
       client_(client),
       replica_(replica),
       id_(client.random_id()),
-      reader_(keys::request_bytes_max),
+      reader_(keys::large_bytes_max),
       writes_({.is_cluster = client.is_cluster, .only_database = options.database}),
       parsed_offset_(replica.snapshot_offset()),
       complete_offset_(parsed_offset_) {}

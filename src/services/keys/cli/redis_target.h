@@ -14,6 +14,7 @@ class RedisTarget final : public KeysTarget {
   /// Errors: those of RedisConnection; unsupported, for a node of a Redis Cluster.
   Task<Status> open();
   Task<Result<boost::json::array>> run(std::vector<KeysCommand> commands) override;
+  Task<Result<boost::json::array>> add_large(KeysCommand command) override { return run_all({std::move(command)}); }
   Task<Result<uint64_t>> count_keys() override;
   Task<Status> delete_all() override;
 

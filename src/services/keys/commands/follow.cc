@@ -64,6 +64,7 @@ class FollowRun {
 
   Status apply(const proto::Follow::Write& write) {
     Keyspace keys(stage_.map, stage_.head, stage_.now_ms, {~entry_.unreadable(), ~entry_.unwritable()});
+    keys.draft.budget.is_large = stage_.room == Stage::Room::large;
     caller_.database = write.database();
     Status done;
     for (int i = 0; done && i < write.requests_size(); ++i) done = run_request(keys, write.requests(i));

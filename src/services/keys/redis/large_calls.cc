@@ -12,12 +12,7 @@ Task<Result<OutcomePtr>> LargeCalls::write(uint32_t group, const Calls& calls) {
                      cache_feature_level);
   if (calls.lacks_disk)
     co_return refuse("OOM command not allowed while the disk is nearly full; delete keys or add disk space");
-  proto::Piece next;
-  next.set_id(context_.random.next());
-  if (const Status sent = co_await upload(group, calls, next); !sent) {
-    drop(group, next.id(), next.index() + 1);
-    co_return fail(sent.error());
-  }
+  CO_TRY(const proto::Piece next, co_await upload(group, calls.requests));
   Calls last = calls;
   last.requests = {};
   last.upload = next.id();
@@ -25,10 +20,29 @@ Task<Result<OutcomePtr>> LargeCalls::write(uint32_t group, const Calls& calls) {
   co_return co_await groups_.write(group, last);
 }
 
-/// The pieces together are the requests as resp::pack() joins them.
-Task<Status> LargeCalls::upload(uint32_t group, const Calls& calls, proto::Piece& next) {
+Task<Result<Bytes>> LargeCalls::follow(uint32_t group, const proto::Entry& entry) {
+  if (entry.ByteSizeLong() <= request_bytes_max) co_return co_await groups_.propose(group, entry);
+  co_await long_turn();
+  const Bytes whole = entry.follow().SerializeAsString();
+  const BytesView parts[] = {whole};
+  proto::Entry last;
+  CO_TRY(*last.mutable_uploaded_follow(), co_await upload(group, parts));
+  co_return co_await groups_.propose(group, last);
+}
+
+Task<Result<proto::Piece>> LargeCalls::upload(uint32_t group, std::span<const BytesView> parts) {
+  proto::Piece next;
+  next.set_id(context_.random.next());
+  const Status sent = co_await send_pieces(group, parts, next);
+  if (sent) co_return next;
+  drop(group, next.id(), next.index() + 1);
+  co_return fail(sent.error());
+}
+
+/// The pieces together are the parts as resp::pack() joins them.
+Task<Status> LargeCalls::send_pieces(uint32_t group, std::span<const BytesView> parts, proto::Piece& next) {
   Bytes& piece = *next.mutable_bytes();
-  for (const BytesView request : calls.requests) {
+  for (const BytesView request : parts) {
     Bytes size;
     ByteWriter(size).varint(request.size());
     for (BytesView rest : {BytesView(size), request}) {

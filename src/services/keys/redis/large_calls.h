@@ -21,11 +21,15 @@ class LargeCalls {
 
   /// As KeyGroups::write(), for large requests. Errors also: invalid_argument, with the text of an error reply.
   Task<Result<OutcomePtr>> write(uint32_t group, const Calls& calls);
+  /// As KeyGroups::propose(), for an entry with a Follow of any size.
+  Task<Result<Bytes>> follow(uint32_t group, const proto::Entry& entry);
   /// For an outcome of these calls that lacks_replies(): the whole one.
   Task<Result<OutcomePtr>> complete(uint32_t group, const Calls& calls, OutcomePtr outcome);
 
  private:
-  Task<Status> upload(uint32_t group, const Calls& calls, proto::Piece& next);
+  /// Returns the id of the pieces, and their number as the index.
+  Task<Result<proto::Piece>> upload(uint32_t group, std::span<const BytesView> parts);
+  Task<Status> send_pieces(uint32_t group, std::span<const BytesView> parts, proto::Piece& next);
   Task<Status> send_piece(uint32_t group, proto::Piece& piece);
   Task<OutcomePtr> read_here(uint32_t group, const Calls& calls, uint64_t version);
   Task<Result<Bytes>> download(uint32_t group, uint64_t id, uint64_t count);

@@ -130,16 +130,23 @@ Stage Machine::write_stage(Stage::Room room) {
 
 Result<Bytes> Machine::take_calls(BytesView bytes) {
   TRY(Calls calls, Calls::in(bytes));
-  return calls.uploaded_pieces == 0 ? run_logged(calls) : take_upload(calls);
+  if (calls.uploaded_pieces == 0) return run_logged(calls);
+  TRY(const Bytes requests, take_pieces(calls.upload, calls.uploaded_pieces));
+  resp::unpack(requests, calls.requests);
+  return run_logged(calls);
 }
 
-Result<Bytes> Machine::take_upload(Calls& calls) {
+Result<Bytes> Machine::take_follow(const proto::Follow& follow) {
+  has_unsaved_head_ = true;
+  return follow::take(write_stage(Stage::Room::large), follow).encode();
+}
+
+/// Joins and removes them.
+Result<Bytes> Machine::take_pieces(uint64_t id, uint64_t count) {
   claim_much_memory();
-  const Result<Bytes> requests = pieces::join(records_, calls.upload, calls.uploaded_pieces);
-  TRY_STATUS(drop_pieces(calls.upload, calls.uploaded_pieces));
-  if (!requests) return fail(requests.error());
-  resp::unpack(*requests, calls.requests);
-  return run_logged(calls);
+  Result<Bytes> whole = pieces::join(records_, id, count);
+  TRY_STATUS(drop_pieces(id, count));
+  return whole;
 }
 
 Status Machine::expire_pieces_later(uint64_t id, uint64_t count) {
@@ -177,9 +184,13 @@ Result<Bytes> Machine::run_logged(const Calls& calls) {
 
 Result<Bytes> Machine::take_other(const proto::Entry& entry) {
   if (entry.has_subscribe()) return take_subscribe(entry.subscribe());
-  if (entry.has_follow()) {
-    has_unsaved_head_ = true;
-    return follow::take(write_stage(Stage::Room::small), entry.follow()).encode();
+  if (entry.has_follow()) return take_follow(entry.follow());
+  if (entry.has_uploaded_follow()) {
+    TRY(Bytes packed, take_pieces(entry.uploaded_follow().id(), entry.uploaded_follow().index()));
+    proto::Follow follow;
+    TRY_STATUS(parse(ByteReader(std::exchange(packed, {})).sized(), follow));
+    spend_work(work_of_copy(follow.ByteSizeLong()));
+    return take_follow(follow);
   }
   if (entry.has_evict()) {
     has_unsaved_head_ = true;

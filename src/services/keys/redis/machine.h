@@ -54,7 +54,8 @@ class Machine final : public GroupMachine {
 
   Stage write_stage(Stage::Room room);
   Result<Bytes> take_calls(BytesView bytes);
-  Result<Bytes> take_upload(Calls& calls);
+  Result<Bytes> take_pieces(uint64_t id, uint64_t count);
+  Result<Bytes> take_follow(const proto::Follow& follow);
   Result<Bytes> run_logged(const Calls& calls);
   Status expire_pieces_later(uint64_t id, uint64_t count);
   Status drop_pieces(uint64_t id, uint64_t count);

@@ -3,6 +3,8 @@
 #include <boost/json.hpp>
 
 #include "engine/base/base64.h"
+#include "services/keys/commands/table.h"
+#include "services/keys/resp/request.h"
 #include "services/keys/upload.h"
 
 namespace asterism::keys {
@@ -38,7 +40,7 @@ Task<void> keep_result(Task<T> task, T& result) {
 Task<Status> follow_in_group(Server& server, const JsonCall& call, uint32_t group, proto::Entry entry) {
   auto& writes = *entry.mutable_follow()->mutable_writes();
   do {
-    CO_TRY(const Bytes bytes, co_await server.groups.propose(group, entry));
+    CO_TRY(const Bytes bytes, co_await server.large.follow(group, entry));
     Result<OutcomePtr> ran = std::make_unique<Outcome>();
     Outcome& outcome = **ran;
     CO_TRY_STATUS(outcome.decode(bytes));
@@ -89,6 +91,31 @@ Task<Result<json::object>> serve_follow(Server& server, Upload& upload, JsonCall
     tasks.spawn(keep_result(follow_in_group(server, call, group, std::move(entry)), outcomes[group]));
   co_await tasks.join();
   for (const auto& [group, outcome] : outcomes) CO_TRY_STATUS(outcome);
+  co_return json::object();
+}
+
+Task<Result<json::object>> serve_write(Server& server, Upload& upload, JsonCall& call) {
+  CO_TRY_STATUS(check_moving_level(server));
+  Calls calls = server.begin_calls(call.sender);
+  calls.database = static_cast<uint32_t>(call.number("database"));
+  if (call.number("database") >= (call.flag("cluster") ? 1 : databases)) co_return refuse("there is no such database");
+  if ((calls.unwritable >> calls.database & 1) != 0)
+    co_return refuse("NOPERM this user has no permissions to write to database {}", calls.database);
+  CO_TRY(const std::optional<Bytes> request, upload.add(call));
+  if (!request) co_return json::object();
+  ByteReader words(*request);
+  const Command* command = find_command(words.sized());
+  const BytesView key = words.sized();
+  size_t count = 2;
+  for (; !words.at_end() && !words.failed() && count <= arguments_max; ++count) words.sized();
+  if (words.failed() || count > arguments_max || command == nullptr || !command->has(flag::grows))
+    co_return refuse("the message is malformed");
+  calls.requests.push_back(*request);
+  // Only then is a large value stored in pieces.
+  calls.wants_small_reply = false;
+  const uint32_t group = call.flag("cluster") ? group_of_slot(resp::slot_of(key)) : standalone_group;
+  CO_TRY(const OutcomePtr outcome, co_await server.run(group, calls, true));
+  if (outcome->failed > 0) co_return refuse("{}", outcome->replies.substr(1, outcome->replies.find('\r') - 1));
   co_return json::object();
 }
 
@@ -174,12 +201,22 @@ Task<Result<json::object>> serve_changes(Server& server, JsonCall& call) {
 ServiceRoute follow_route(Server& server) {
   constexpr size_t small_writes_bytes_max = 8 << 20;
   // Small writes follow one of the largest size.
-  const auto upload = std::make_shared<Upload>(server.context.executor, request_bytes_max + small_writes_bytes_max);
+  const auto upload = std::make_shared<Upload>(server.context.executor, large_bytes_max + small_writes_bytes_max);
   const JsonRouter::HandlerOf<boost::json::object> serve = [&server, upload](JsonCall& call) {
     return moving::serve_follow(server, *upload, call);
   };
   return JsonRouter(server.context.http_guard)
       .route({.path = "/keys/follow", .members = Upload::members_and({{"cluster", JsonMember::Type::flag}})}, serve);
+}
+
+ServiceRoute write_route(Server& server) {
+  using enum JsonMember::Type;
+  const auto upload = std::make_shared<Upload>(server.context.executor, large_bytes_max);
+  const JsonRouter::HandlerOf<boost::json::object> serve = [&server, upload](JsonCall& call) {
+    return moving::serve_write(server, *upload, call);
+  };
+  return JsonRouter(server.context.http_guard)
+      .route({.path = "/keys/write", .members = Upload::members_and({{"cluster", flag}, {"database", number}})}, serve);
 }
 
 ServiceRoute changes_route(Server& server) {

@@ -201,7 +201,9 @@ std::vector<ServiceRoute> redis_routes(Server& server) {
                        Handler([&server](JsonCall& call) { return snapshot_route(server, call); })),
           router.route({.path = "/keys/overview"},
                        Handler([&server](JsonCall& call) { return overview_route(server, call); })),
-          follow_route(server), changes_route(server)};
+          follow_route(server),
+          write_route(server),
+          changes_route(server)};
 }
 
 }  // namespace asterism::keys
