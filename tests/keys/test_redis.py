@@ -218,7 +218,7 @@ def test_a_backup_has_both_keyspaces(cluster, tmp_path):
 
 def test_clients_log_in_as_roles_over_tls(tmp_path):
     (tmp_path / "password").write_text("lovelace-1815")
-    with Cluster(tmp_path / "data", nodes=1, port_offset=OTHER_PORT_OFFSET, authentication=True, tls=True,
+    with Cluster(tmp_path / "data", nodes=1, port_offset=OTHER_PORT_OFFSET, authentication=True, tls=True, redis_version="7.4",
                  admin_password_file=tmp_path / "password") as cluster:
         def statement(text):
             done = command("cql", "-e", text, "--user", "admin", "--password-file", tmp_path / "password", "--data", cluster.data)
@@ -233,6 +233,7 @@ def test_clients_log_in_as_roles_over_tls(tmp_path):
         with pytest.raises(redis.ResponseError, match="WRONGPASS"):
             login(username="grace", password="wrong").get("a")
         admin, grace = login(username="admin", password="lovelace-1815"), login(username="grace", password="cobol-1959")
+        assert admin.info("server")["redis_version"] == "7.4.0"
         assert admin.set("a", 1) and grace.get("a") == b"1" and len(grace.client_list()) == 1
         for refused in (lambda: grace.set("a", 2), lambda: grace.publish("news", "x"), lambda: grace.move("a", 1)):
             with pytest.raises(redis.exceptions.NoPermissionError):

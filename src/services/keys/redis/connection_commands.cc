@@ -58,7 +58,8 @@ Task<Status> hello(Request& request) {
 
   resp::Reply reply(request.reply.buffer(), protocol);
   reply.map(7);
-  for (const BytesView text : std::initializer_list<BytesView>{"server", "redis", "version", redis_version, "proto"})
+  for (const BytesView text :
+       std::initializer_list<BytesView>{"server", "redis", "version", request.server.announced_version(), "proto"})
     reply.bulk(text);
   reply.integer(static_cast<int64_t>(protocol));
   reply.bulk("id");

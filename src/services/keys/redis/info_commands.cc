@@ -76,7 +76,8 @@ class Report {
     return fmt::format(
         "redis_version:{}\r\nserver_name:asterism\r\nredis_mode:{}\r\nos:Linux\r\narch_bits:64\r\ntcp_port:{}\r\n"
         "uptime_in_seconds:{}\r\nuptime_in_days:{}\r\n",
-        redis_version, client_.mode(), client_.link.stream().local_address().port, uptime_s, uptime_s / 86400);
+        server_.announced_version(), client_.mode(), client_.link.stream().local_address().port, uptime_s,
+        uptime_s / 86400);
   }
 
   /// Dashboards read the size of the data from `used_memory`. Here the data is on disk.

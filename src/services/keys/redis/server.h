@@ -22,6 +22,14 @@ inline constexpr std::string_view database_resources = "databases", key_resource
 inline constexpr const char *standalone_port = "redis", *cluster_port = "redis_cluster",
                             *sentinel_port = "redis_sentinel";
 
+inline constexpr std::string_view redis_versions[] = {"7.0", "7.4"};
+inline constexpr ServiceSetting redis_version_setting{
+    .name = "redis_version",
+    .standard = "7.0",
+    .choices = redis_versions,
+    .option = "--redis-version",
+    .help = "The release of Redis that clients are told; redis-py and Jedis need 7.4 for client-side caching"};
+
 /// 40 hexadecimal digits, as Redis names a process.
 std::string run_id_of(const NodeInfo& node);
 
@@ -35,6 +43,9 @@ struct Server {
   Calls begin_calls(const std::optional<Principal>& user) const;
   /// For what shows the names or values of all keys. Errors: invalid_argument (NOPERM).
   Status check_reads_all(const std::optional<Principal>& user, bool is_cluster) const;
+  std::string_view announced_version() const {
+    return context.settings.text(redis_version_setting) == "7.4" ? "7.4.0" : redis_version;
+  }
   FeatureLevel level() const { return context.member.cluster.level(); }
   /// No other node makes this id of any number.
   uint64_t unique_id(uint64_t number) const { return uint64_t{context.self.value} * 10'000'000'000 + number; }

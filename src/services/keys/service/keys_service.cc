@@ -104,7 +104,7 @@ ServiceDescriptor describe_keys() {
                 {.name = cluster_port, .standard = 6380, .clients = "clients of Redis Cluster", .place_on_core = 5},
                 {.name = sentinel_port, .standard = 26379, .clients = "clients of Redis Sentinel", .is_added = true},
                 zookeeper::client_port},
-      .settings = {&staleness_max_setting, &sentinel_names_setting},
+      .settings = {&staleness_max_setting, &sentinel_names_setting, &redis_version_setting},
       .resources = {database_resources, key_resources, channel_resources, zookeeper::znode_resources},
       .things = "keys",
       .data_folder = "keys",
