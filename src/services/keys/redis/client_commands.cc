@@ -155,10 +155,12 @@ Task<Status> set_tracking(Request& request) {
     co_return request.ok();
   }
   if (!request.option("on")) co_return syntax_error();
-  if (client.is_cluster || client.is_sentinel) co_return refuse("ERR only the standalone server tracks keys");
+  if (client.is_sentinel) co_return refuse("ERR a Sentinel tracks no keys");
   if (server.level() < cache_feature_level)
     co_return refuse("ERR CLIENT TRACKING needs feature level {}: upgrade all nodes", cache_feature_level);
   CO_TRY(TrackingOptions options, take_tracking_options(request));
+  if (client.is_cluster && (options.reads == Reads::broadcast || options.redirect != 0))
+    co_return refuse("ERR only the standalone server has BCAST and REDIRECT");
   if (options.reads == Reads::broadcast) CO_TRY_STATUS(server.check_reads_all(client.user, false));
   client.tracking = std::move(options);
   CO_TRY_STATUS(co_await server.tracking.start(client));

@@ -127,6 +127,14 @@ TEST(RedisTracking, AnInvalidationComesBeforeTheNextReplyAtTheWritersNode) {
   EXPECT_LT(nodes.simulation.now() - began, 500ms);
 }
 
+TEST(RedisTracking, WhatIsReadOfAShardIsInvalidatedAtOnce) {
+  Nodes nodes;
+  TestClient& client = nodes.open_stale(0, sharded_port);
+  client("hello 3");
+  ASSERT_EQ(client.pipeline({"client tracking on", "get a"}), "OK, nil");
+  EXPECT_EQ(client.next(), "[invalidate [a]]");
+}
+
 TEST(RedisSubscribers, AScriptOrTransactionOfAShardPublishesOnlyIfItCommits) {
   Nodes nodes;
   TestClient &client = nodes.open(1), &publisher = nodes.open_stale(2, sharded_port);

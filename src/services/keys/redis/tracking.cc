@@ -16,6 +16,7 @@ static std::span<const Bytes> name_of_invalidations() {
 
 Task<Status> Tracking::start(Client& client) {
   clients_.try_emplace(client.id, Tracked{&client});
+  if (client.is_cluster) return finished<Status>(Status());
   return subscribers_.add(tracking_subscriber, *this, ChannelKind::invalidations, name_of_invalidations());
 }
 
@@ -39,7 +40,9 @@ void Tracking::note_reads(Client& client, const Calls& calls) {
     resp::unpack(request, arguments);
     const Command* command = find_command(arguments[0]);
     if (command == nullptr || !command->has(flag::reads) || !command->check_arity(arguments)) continue;
-    for (const BytesView name : command->keys_in(arguments)) remember(name, client.id);
+    // The shards tell of no changes, so their clients must forget at once what they read.
+    for (const BytesView name : command->keys_in(arguments))
+      client.is_cluster ? tell(clients_.at(client.id), {&name, 1}) : remember(name, client.id);
   }
 }
 
