@@ -217,6 +217,8 @@ def test_a_key_that_is_evicted_while_it_is_written_does_not_appear_in_part(clust
     real().rpush("long", *(bytes(10_000) for _ in range(900)))
     own(cluster).execute_command("CONFIG", "SET", "maxmemory", "5mb", "maxmemory-policy", "volatile-lru")
     done = subprocess.run([ASTERISM, "keys", "import", SOURCE_URL, "--data", cluster.data], capture_output=True, timeout=120)
+    with pytest.raises(redis.ResponseError, match="larger than 'maxmemory'"):
+        own(cluster).set("page", bytes(6 << 20))
     own(cluster).execute_command("CONFIG", "SET", "maxmemory", "0", "maxmemory-policy", "noeviction")
     assert done.returncode == 1 and b"has evicted or deleted a key" in done.stderr and own(cluster).keys() == []
 

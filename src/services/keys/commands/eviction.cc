@@ -74,8 +74,11 @@ uint64_t evictable_keys(const Head& head) {
   return sum_of(head, head.settings.evicts_only_expiring() ? &Head::Database::expiring : &Head::Database::keys);
 }
 
-Status check_room(Keyspace& keys) {
+Status check_room(Keyspace& keys, std::span<const BytesView> arguments) {
   const uint64_t bytes_max = keys.head.settings.bytes_max;
+  // Making room for it would evict all other keys, and then the value itself.
+  if (std::ranges::any_of(arguments, [&](BytesView each) { return each.size() > std::max<uint64_t>(bytes_max, 1024); }))
+    return fail(ErrorCode::no_space, "the value is larger than 'maxmemory'.");
   if (keys.head.stored_bytes <= bytes_max || evictable_keys(keys.head) > 0) return {};
   TRY(const uint64_t used, used_bytes(keys));
   if (used <= bytes_max) return {};

@@ -15,7 +15,7 @@ Result<uint64_t> used_bytes(Keyspace& keys);
 /// The keys that the policy may evict.
 uint64_t evictable_keys(const Head& head);
 /// For a command that needs room. Errors: no_space, where the group is full and nothing can be evicted.
-Status check_room(Keyspace& keys);
+Status check_room(Keyspace& keys, std::span<const BytesView> arguments);
 
 /// Where the next sample begins. It goes round all keys.
 struct Hand {

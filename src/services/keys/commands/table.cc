@@ -36,7 +36,8 @@ Status admit(Call& call) {
   if (command.has(flag::grows) && caller.lacks_disk)
     return fail(ErrorCode::no_space,
                 "command not allowed while the disk is nearly full; delete keys or add disk space");
-  if (command.has(flag::grows) && keys.head.settings.bytes_max != 0) TRY_STATUS(eviction::check_room(keys));
+  if (command.has(flag::grows) && keys.head.settings.bytes_max != 0)
+    TRY_STATUS(eviction::check_room(keys, call.arguments));
   if (!caller.is_sharded()) return {};
   for (const BytesView key : command.keys_in(call.arguments))
     if (const uint32_t slot = resp::slot_of(key); slot < caller.first_slot || slot >= caller.end_slot)
