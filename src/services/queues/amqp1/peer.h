@@ -7,9 +7,6 @@
 
 namespace asterism::queues::amqp1 {
 
-/// The header by which a subscription with the filter no-local knows the messages of its own container.
-inline constexpr BytesView origin_header = "x-origin";
-
 struct Peer : ClientLink {
   using ClientLink::ClientLink;
 

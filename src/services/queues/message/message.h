@@ -48,6 +48,8 @@ inline constexpr BytesView long_correlation_header = "x-correlation-id", long_ty
                            group_sequence_header = "JMSXGroupSeq";
 /// In AMQP 1.0 and STOMP, as Artemis calls it.
 inline constexpr BytesView deduplication_header = "_AMQ_DUPL_ID";
+/// The client id of a topic's publisher, by which a subscription with no-local knows the messages of its own client.
+inline constexpr BytesView origin_header = "x-origin";
 
 /// Ten years, as in RabbitMQ.
 inline constexpr uint64_t ttl_ms_max = 315'360'000'000;
@@ -73,6 +75,7 @@ struct Message {
   /// What only its own protocol can express. It begins with one of the letters below.
   BytesView envelope{};
   static constexpr char amqp_1_envelope = 'A', sqs_envelope = 'S';
+  static constexpr char openwire_envelope = 'O';  // needs openwire_feature_level
 
   /// It counts as arriving when it is due, so its time to live begins then. Needs plugin_exchanges_feature_level.
   bool arrives_when_due = false;
