@@ -13,6 +13,13 @@ inline constexpr ServiceSetting rabbitmq_version_setting{
     .option = "--rabbitmq-version",
     .help = "The release of RabbitMQ that clients are told; Celery needs 3.13 for tasks with a countdown"};
 
+inline constexpr ServiceSetting activemq_names_setting{
+    .name = "activemq_names",
+    .type = ServiceSetting::Type::flag,
+    .standard = "false",
+    .option = "--activemq-names",
+    .help = "Whether ActiveMQ's wildcards and virtual topics work on the AMQP and STOMP ports too (false)"};
+
 /// The release of RabbitMQ whose behaviour clients are told to expect.
 inline std::string rabbitmq_version(const ServiceSettings& settings) {
   return std::string(settings.text(rabbitmq_version_setting)) + ".0";

@@ -89,6 +89,7 @@ Task<Status> IncomingLink::publish(BytesView payload, Taken& taken) {
   arrived.message.routing_key = destination.key;
   arrived.message.envelope = arrived.envelope;
   CO_TRY(Publication publication, Publication::of(arrived.message, std::move(arrived.properties)));
+  destination.add_further_keys(publication);
   if (!transaction_) {
     taken.is_to_queue = destination.is_queue();
     taken.receipt = std::make_shared<Receipt>();

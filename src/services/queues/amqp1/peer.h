@@ -22,7 +22,7 @@ struct Peer : ClientLink {
 
   Bytes container;
   size_t frame_max = Frame::bytes_least;
-  Destinations destinations{broker, session};
+  Destinations destinations{broker, session, has_activemq_names()};
   std::map<Bytes, Transaction, std::less<>> transactions;
   uint64_t last_transaction = 0;
   size_t links = 0;

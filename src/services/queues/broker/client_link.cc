@@ -1,6 +1,7 @@
 #include "services/queues/broker/client_link.h"
 
 #include "engine/runtime/timeout.h"
+#include "services/queues/settings.h"
 
 namespace asterism::queues {
 
@@ -32,6 +33,12 @@ Status ClientLink::check() const {
   if (session.user() && !session.user()->rights().login)
     return fail(ErrorCode::closed, "user '{}' may not log in any more", session.user()->role());
   return {};
+}
+
+bool ClientLink::has_activemq_names() const {
+  const auto port = broker.ports.find("openwire");
+  if (port != broker.ports.end() && port->second == own_address.port) return true;
+  return broker.context.settings.flag(activemq_names_setting);
 }
 
 Task<void> ClientLink::send_heartbeats(Duration every, Bytes frame) {

@@ -47,6 +47,9 @@ struct ClientLink {
   /// Errors: why the connection must end. Those of Session::failure; closed (its virtual host or its user is gone).
   Status check() const;
 
+  /// On the port of OpenWire, and with the setting on the others.
+  bool has_activemq_names() const;
+
   /// Whether a message needs wait_for_rate() and wait_for_disk().
   bool must_admit() const { return session.user() || broker.groups.lacks_disk(); }
   Task<void> wait_for_rate();

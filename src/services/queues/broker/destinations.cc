@@ -117,7 +117,8 @@ bool Destinations::has_subscriptions(const Bytes& topic) const {
   return first != (*host)->bindings.end() && first->source == Destination::topic_exchange && first->key == topic;
 }
 
-Task<Result<Destination>> Destinations::resolve(Destination destination, Permission permission, FieldTable arguments) {
+Task<Result<Destination>> Destinations::resolve_plain(Destination destination, Permission permission,
+                                                      FieldTable arguments) {
   if (!destination.is_queue() || DirectReplies::is_address(destination.key)) co_return destination;
   const proto::QueueName name = queue_name(session_.vhost(), destination.key);
   const auto existing = co_await broker_.groups.describe(name);
@@ -137,9 +138,9 @@ Task<Result<Destination>> Destinations::resolve(Destination destination, Permiss
   co_return destination;
 }
 
-Task<Result<Bytes>> Destinations::make_temporary_queue() {
-  CO_TRY(const auto made,
-         co_await session_.declare_queue({.exclusive = true, .arguments = with_priorities({}).encode()}));
+Task<Result<Bytes>> Destinations::make_temporary_queue(Bytes name) {
+  CO_TRY(const auto made, co_await session_.declare_queue(
+                              {.name = std::move(name), .exclusive = true, .arguments = with_priorities({}).encode()}));
   co_return made.definition().queue().name();
 }
 
@@ -162,8 +163,9 @@ Task<Result<Bytes>> Destinations::subscribe(Subscription wanted) {
     co_return fail(ErrorCode::invalid_argument,
                    "the subscription '{}' has another selector: unsubscribe first, or choose another name",
                    present.queue);
-  CO_TRY_STATUS(co_await session_.bind(
-      Binding{.source = wanted.source.exchange, .key = wanted.source.key, .destination = present.queue}.to_proto()));
+  for (const Bytes& key : binding_keys(wanted.source))
+    CO_TRY_STATUS(co_await session_.bind(
+        Binding{.source = wanted.source.exchange, .key = key, .destination = present.queue}.to_proto()));
   co_return present.queue;
 }
 

@@ -13,6 +13,7 @@ struct Destination {
   Bytes key{};
   bool must_exist = false;
   bool may_be_topic = false;
+  std::vector<Bytes> further_keys{};  // of a composite name that is resolved for sending
 
   /// What an address without a prefix is.
   enum class Kind : uint8_t { queue, topic, either };
@@ -23,6 +24,9 @@ struct Destination {
   static Result<Destination> parse(BytesView address, Kind kind);
   /// One that parse() takes.
   Bytes address() const;
+  void add_further_keys(Publication& publication) const {
+    publication.routing_keys.insert(publication.routing_keys.end(), further_keys.begin(), further_keys.end());
+  }
 };
 
 struct Subscription {
@@ -49,11 +53,13 @@ Bytes subscription_queue(BytesView client, BytesView name);
 /// For one connection. Errors: those of Session.
 class Destinations {
  public:
-  /// Both must outlive it.
-  Destinations(Broker& broker, Session& session) : broker_(broker), session_(session) {}
+  /// Both must outlive it. `has_activemq_names`: see activemq_names.h.
+  Destinations(Broker& broker, Session& session, bool has_activemq_names)
+      : broker_(broker), session_(session), has_activemq_names_(has_activemq_names) {}
 
   /// Then resolve() is not needed.
   bool is_known(const Destination& destination) const {
+    if (is_activemq_target(destination)) return false;
     return !destination.is_queue() || known_.contains(destination.key);
   }
   /// Checks the permission for a queue. A missing one is made with these arguments, unless the name may be a topic and
@@ -61,8 +67,8 @@ class Destinations {
   Task<Result<Destination>> resolve(Destination destination, Permission permission, FieldTable arguments = {});
   /// After a message has reached no queue.
   void forget_all() { known_.clear(); }
-  /// One that ends with the connection.
-  Task<Result<Bytes>> make_temporary_queue();
+  /// One that ends with the connection. Without a name the session chooses one.
+  Task<Result<Bytes>> make_temporary_queue(Bytes name = {});
   /// Returns its queue. Errors also: invalid_argument (the queue has another selector; it must be deleted, and has
   /// consumers).
   Task<Result<Bytes>> subscribe(Subscription wanted);
@@ -75,12 +81,19 @@ class Destinations {
   Task<Result<Bytes>> common_queue(Bytes name, std::optional<Destination> source);
 
  private:
+  Task<Result<Destination>> resolve_plain(Destination destination, Permission permission, FieldTable arguments);
+  bool follows_activemq(const Destination& destination) const;
+  bool is_activemq_target(const Destination& destination) const;
+  Task<Result<Destination>> resolve_activemq_target(Destination named, FieldTable arguments);
+  Task<Result<Destination>> resolve_activemq_source(Destination named, FieldTable arguments);
+  std::vector<Bytes> binding_keys(const Destination& source) const;
   bool has_subscriptions(const Bytes& topic) const;
   Task<Status> delete_if_changed(Subscription wanted);
   Task<Result<Subscription>> find_or_create(Subscription wanted);
 
   Broker& broker_;
   Session& session_;
+  const bool has_activemq_names_;
   std::set<Bytes> known_;
 };
 

@@ -52,7 +52,8 @@ Duration interval_in(BytesView digits) {
 
 Task<Result<Greeting>> greet(Broker& broker, Pipeline& pipeline, ClientInput& input) {
   FrameDecoder decoder;
-  std::optional<Frame> frame;
+  // The input may have the frame already.
+  CO_TRY(std::optional<Frame> frame, take_frame(input, decoder, Version::v1_0));
   while (!frame) {
     CO_TRY_STATUS(co_await input.receive());
     CO_TRY(frame, take_frame(input, decoder, Version::v1_0));
@@ -218,6 +219,7 @@ class Connection {
     sent.message.exchange = destination.exchange;
     sent.message.routing_key = destination.key;
     CO_TRY(Publication publication, Publication::of(sent.message, std::move(sent.properties)));
+    destination.add_further_keys(publication);
     if (transaction != nullptr) co_return co_await transaction->add(std::move(publication));
     pending.is_to_queue = publication.needs_queue();
     pending.receipt = std::make_shared<Receipt>();

@@ -199,7 +199,8 @@ Status Subscriptions::send_message(const Inbox::Waiting& next) {
   }
   TRY(const Message message, Message::decode(next.delivery.message()));
   const Destination topic{.exchange = Bytes(message.exchange), .key = Bytes(message.routing_key)};
-  const bool has_wildcards = !subscribed.is_queue && subscribed.destination.find_first_of("*#") != Bytes::npos;
+  const BytesView wildcards = link_.has_activemq_names() ? "*#>," : "*#";
+  const bool has_wildcards = !subscribed.is_queue && subscribed.destination.find_first_of(wildcards) != Bytes::npos;
   const bool is_of_other_source = subscribed.own_source && !subscribed.own_source->is_same(topic);
   const Bytes destination = has_wildcards || is_of_other_source ? topic.address() : subscribed.destination;
   Frame frame{.command = "MESSAGE",

@@ -19,7 +19,7 @@ struct Link : ClientLink {
 
   Version version = Version::v1_0;
   Bytes client_id;
-  Destinations destinations{broker, session};
+  Destinations destinations{broker, session, has_activemq_names()};
 };
 
 /// By the header destination-type or subscription-type.

@@ -1,0 +1,48 @@
+#include "services/queues/broker/activemq_names.h"
+
+#include <algorithm>
+#include <ranges>
+
+namespace asterism::queues {
+
+std::vector<Bytes> parts_of_composite(BytesView name) {
+  std::vector<Bytes> parts;
+  for (const auto each : std::views::split(name, ',')) {
+    const BytesView part(each);
+    const size_t first = part.find_first_not_of(' ');
+    if (first != BytesView::npos) parts.emplace_back(part.substr(first, part.find_last_not_of(' ') + 1 - first));
+  }
+  return parts;
+}
+
+bool has_wildcard(BytesView name) {
+  return std::ranges::any_of(std::views::split(name, '.'), [](const auto each) {
+    const BytesView word(each);
+    return word == "*" || word == ">" || word == "#";
+  });
+}
+
+Bytes binding_key_of(BytesView topic) {
+  Bytes key(topic);
+  for (const auto word : std::views::split(key, '.'))
+    if (BytesView(word) == ">") word.front() = '#';
+  return key;
+}
+
+std::optional<TopicQueue> as_qualified_queue(BytesView name) {
+  constexpr BytesView separator = "::";
+  const size_t at = name.find(separator);
+  if (at == BytesView::npos || at == 0 || at + separator.size() == name.size()) return std::nullopt;
+  return TopicQueue{.topic = name.substr(0, at), .queue = name.substr(at + separator.size())};
+}
+
+std::optional<TopicQueue> as_virtual_topic_queue(BytesView name) {
+  constexpr BytesView prefix = "Consumer.";
+  const size_t consumer_end = name.find('.', prefix.size());
+  if (!name.starts_with(prefix) || consumer_end == BytesView::npos) return std::nullopt;
+  const BytesView topic = name.substr(consumer_end + 1);
+  if (!topic.starts_with("VirtualTopic.")) return std::nullopt;
+  return TopicQueue{.topic = topic, .queue = name};
+}
+
+}  // namespace asterism::queues
