@@ -23,6 +23,7 @@
 #include "services/ledgers/bitcoin/zmtp.h"
 #include "services/ledgers/ethereum/mining/message.h"
 #include "services/log/kafka/frame.h"
+#include "services/queues/openwire/wire.h"
 #include "services/streams/postgres/messages.h"
 #include "services/swarms/peer/link.h"
 #include "services/tables/protocol/frame.h"
@@ -574,6 +575,26 @@ Protocol zookeeper_requests() {
   return zookeeper;
 }
 
+Task<Status> decode_openwire(StreamPointer stream, DecodedMessages& out) {
+  queues::openwire::FrameDecoder decoder;
+  co_return co_await take_all(std::move(stream), out, [&](Bytes& in) -> Result<std::optional<Bytes>> {
+    BytesView rest = in;
+    const auto frame = decoder.take(rest, queues::openwire::Frame::head_bytes);
+    std::optional<Bytes> decoded;
+    if (frame) decoded = fmt::format("{} {}", frame->is_cut, frame->bytes);
+    in.erase(0, in.size() - rest.size());
+    return decoded;
+  });
+}
+
+Protocol openwire_frames() {
+  constexpr size_t head_bytes = queues::openwire::Frame::head_bytes;
+  Protocol openwire{"OpenWire", decode_openwire};
+  openwire.add(with_length(numbered(head_bytes + 9)), "true " + numbered(head_bytes));
+  for (const Bytes& frame : small_payloads) openwire.add(with_length(frame), "false " + frame);
+  return openwire;
+}
+
 Task<Status> decode_postgres(std::unique_ptr<Stream> stream, DecodedMessages& messages) {
   ClientInput input(*stream);
   while (true) {
@@ -628,6 +649,7 @@ std::vector<Protocol> protocols() {
       hdfs_data("HdfsDataLarge", large_payloads),
       redis_requests(),
       zookeeper_requests(),
+      openwire_frames(),
       postgres_messages(),
       plain_peer(),
       erlang(),

@@ -10,7 +10,7 @@ PURE_C = {
     "LZ4F_freeDecompressionContext", "LZ4F_isError", "ZSTD_compress", "ZSTD_compressBound", "ZSTD_createDStream",
     "ZSTD_decompressStream", "ZSTD_freeDStream", "ZSTD_isError", "deflate", "deflateBound", "deflateEnd",
     "deflateInit2_", "inflate", "inflateEnd", "inflateInit2_",
-    "inflateReset", "ZSTD_createDCtx", "ZSTD_freeDCtx", "ZSTD_DCtx_setParameter", "BZ2_bzDecompress",
+    "inflateReset", "uncompress", "ZSTD_createDCtx", "ZSTD_freeDCtx", "ZSTD_DCtx_setParameter", "BZ2_bzDecompress",
     "BZ2_bzDecompressEnd", "BZ2_bzDecompressInit",
     "memchr", "memcmp", "memcpy", "memmove", "memset", "bcmp", "strlen", "strcmp", "strncmp", "strncpy", "strchr", "strrchr",
     "strtoul", "strtoull", "strtol", "strtoll", "strtod", "strtold", "strtof", "vsnprintf", "snprintf", "sscanf",

@@ -1,4 +1,5 @@
 pkg_check_modules(re2 REQUIRED re2)
-asterism_folder(queues DEPENDS command LIBRARIES protobuf::libprotobuf-lite ${re2_LIBRARIES}
+asterism_folder(queues DEPENDS command LIBRARIES protobuf::libprotobuf-lite ZLIB::ZLIB ${re2_LIBRARIES}
                 COLD cli service simulation admin aws/queue_actions aws/subscription_actions aws/topic_actions
-                     broker/clients broker/policy_keeper routing/pattern store/named_policies store/poisons)
+                     broker/clients broker/policy_keeper routing/pattern store/named_policies store/poisons
+                     openwire/dead_letters openwire/server)
