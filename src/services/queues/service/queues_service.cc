@@ -15,6 +15,7 @@
 #include "services/queues/aws/server.h"
 #include "services/queues/broker/client_link.h"
 #include "services/queues/defects.h"
+#include "services/queues/openwire/server.h"
 #include "services/queues/settings.h"
 #include "services/queues/simulation/workload.h"
 #include "services/queues/stomp/connection.h"
@@ -31,6 +32,14 @@ Task<void> serve_amqp(Broker& broker, Pipeline& pipeline, ClientInput& input) {
   if (!co_await with_timeout(ClientLink::handshake_limit, input.receive_at_least(amqp1::protocol_header.size())))
     co_return;
   co_await (amqp1::is_spoken(input.rest()) ? amqp1::serve : amqp::serve)(broker, pipeline, input);
+}
+
+/// The port of OpenWire takes AMQP and STOMP too, as Artemis's does. In all three the client speaks first.
+Task<void> serve_any(Broker& broker, Pipeline& pipeline, ClientInput& input) {
+  if (!co_await with_timeout(ClientLink::handshake_limit, input.receive_at_least(1))) co_return;
+  if (openwire::is_spoken(input.rest())) co_return co_await openwire::serve(broker, pipeline, input);
+  // No first frame of STOMP begins with the A of "AMQP".
+  co_await (input.rest().starts_with('A') ? serve_amqp : stomp::serve)(broker, pipeline, input);
 }
 
 Task<void> serve_stream(Broker& broker, std::unique_ptr<Stream> stream, decltype(&serve_amqp) serve) {
@@ -60,12 +69,14 @@ class QueueService final : public Service, public UserPrograms {
   }
 
   Status open_port(std::string_view port, const Address& address) {
-    if (port == "amqp" || port == "stomp") {
-      const auto serve = port == "amqp" ? serve_amqp : stomp::serve;
-      return (port == "amqp" ? amqp_ : stomp_).listen(address, [this, serve](std::unique_ptr<Stream> stream) {
+    const auto listen_with = [&](Connections& connections, decltype(&serve_amqp) serve) {
+      return connections.listen(address, [this, serve](std::unique_ptr<Stream> stream) {
         return serve_stream(broker_, std::move(stream), serve);
       });
-    }
+    };
+    if (port == "amqp") return listen_with(amqp_, serve_amqp);
+    if (port == "stomp") return listen_with(stomp_, stomp::serve);
+    if (port == "openwire") return listen_with(openwire_, serve_any);
     TRY(auto listener, broker_.context.clients.listen(address));
     http_.push_back(port == "sqs" ? aws::serve(broker_, std::move(listener))
                                   : serve_management(broker_, std::move(listener)));
@@ -75,6 +86,7 @@ class QueueService final : public Service, public UserPrograms {
   void stop() override {
     amqp_.stop();
     stomp_.stop();
+    openwire_.stop();
     http_.clear();
     broker_.stop();
   }
@@ -82,6 +94,7 @@ class QueueService final : public Service, public UserPrograms {
   void report(MetricsPage& page) const override {
     amqp_.report(page, "amqp", "AMQP");
     stomp_.report(page, "stomp", "STOMP");
+    openwire_.report(page, "openwire", "OpenWire");
     page.counter("asterism_queues_published_total", "Messages that clients of this node have published.",
                  broker_.published);
     page.counter("asterism_queues_delivered_total", "Messages that clients of this node have got.", broker_.delivered);
@@ -154,6 +167,7 @@ class QueueService final : public Service, public UserPrograms {
   QueueBackup backup_{broker_};
   Connections amqp_{broker_.context.executor, broker_.context.clients, port_connections_max};
   Connections stomp_{broker_.context.executor, broker_.context.clients, port_connections_max};
+  Connections openwire_{broker_.context.executor, broker_.context.clients, port_connections_max};
   std::vector<std::unique_ptr<HttpServer>> http_;
 };
 
@@ -164,8 +178,9 @@ ServiceDescriptor describe_queues() {
           .ports = {{.name = "amqp", .standard = 5672, .clients = "AMQP clients"},
                     {.name = "amqp_http", .standard = 15672, .clients = "clients of RabbitMQ's management API"},
                     {.name = "stomp", .standard = 61613, .clients = "STOMP clients"},
+                    {.name = "openwire", .standard = 61616, .clients = "ActiveMQ clients", .is_added = true},
                     {.name = "sqs", .standard = 4566, .clients = "clients of SQS and SNS"}},
-          .settings = {&rabbitmq_version_setting},
+          .settings = {&rabbitmq_version_setting, &activemq_names_setting},
           .resources = {queue_resources, exchange_resources, vhost_resources},
           .data_folder = "queues",
           .backup = {.item = "queue", .is_renamable = true},
