@@ -31,7 +31,8 @@ quick_test(tables conformance.statements 60 conformance tests/conformance/test_s
 quick_test(tables fault.crashes 90 fault tests/fault/test_crashes.py)
 quick_test(log log.clients 120 log tests/log/test_clients.py)
 quick_test(log log.faults 120 log tests/log/test_faults.py)
-quick_test(queues queues.amqp 90 queues tests/queues/test_amqp.py tests/queues/test_local_queues.py)
+quick_test(queues queues.amqp 90 queues tests/queues/test_amqp.py tests/queues/test_local_queues.py
+           tests/queues/test_openwire.py)
 quick_test(keys keys.redis 90 keys tests/keys/test_redis.py)
 quick_test(keys keys.zookeeper 120 keys tests/keys/test_zookeeper.py)
 quick_test(streams streams.views 120 streams tests/streams/test_views.py)
@@ -85,7 +86,8 @@ python_test(log.transactions 240 log tests/log/test_transactions.py)
 python_test(log.old_segments 240 log tests/log/test_old_segments.py)
 python_test(log.resources 90 log tests/log/test_resources.py -m "not long")
 python_test(queues.clients 200 queues tests/queues --ignore tests/queues/test_queue_faults.py
-            --ignore tests/queues/test_amqp.py --ignore tests/queues/test_local_queues.py)
+            --ignore tests/queues/test_amqp.py --ignore tests/queues/test_local_queues.py
+            --ignore tests/queues/test_openwire.py)
 python_test(queues.faults 200 queues tests/queues/test_queue_faults.py -m "not long" -k "not written_twice")
 # A queue that fills slowly has its messages written once more.
 python_test(queues.backlog 100 queues tests/queues/test_queue_faults.py -k written_twice)
@@ -384,7 +386,7 @@ add_test(NAME extra.curator CONFIGURATIONS extra
 add_test(NAME extra.localstack CONFIGURATIONS extra COMMAND /usr/bin/python3 tests/extra/drivers/suite.py localstack
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 add_test(NAME extra.jms CONFIGURATIONS extra
-         COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider tests/extra/test_jms.py
+         COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider tests/extra/test_jms.py tests/extra/test_activemq.py
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 # Runs where ASTERISM_OLD_DATA names archives of folders that `asterism up` of earlier releases wrote.
 add_test(NAME extra.old_tables CONFIGURATIONS extra

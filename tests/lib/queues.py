@@ -15,8 +15,8 @@ import stomp
 
 from cluster import command, wait_until
 
-# The standard port would be beyond 65535 with the tests' offset, and so be off.
-STOMP_PORT = 16613
+# The standard ports would be beyond 65535 with the tests' offset, and so be off.
+STOMP_PORT, OPENWIRE_PORT = 16613, 16616
 
 
 def connect(cluster, node=0, **parameters):
@@ -74,10 +74,10 @@ def queue_command(cluster, *arguments):
     return [json.loads(line) for line in done.stdout.splitlines()]
 
 
-def connect_amqp1(cluster, node=0, container=None, timeout=30, **options):
+def connect_amqp1(cluster, node=0, container=None, timeout=30, port="amqp", **options):
     reactor = proton.reactor.Container()
     reactor.container_id = container or reactor.container_id
-    url = f"{'amqps' if 'ssl_domain' in options else 'amqp'}://{cluster.nodes[node]['address']}:{cluster.nodes[node]['amqp']}"
+    url = f"{'amqps' if 'ssl_domain' in options else 'amqp'}://{cluster.nodes[node]['address']}:{cluster.nodes[node][port]}"
     return proton.utils.BlockingConnection(url, container=reactor, timeout=timeout, **options)
 
 
@@ -121,10 +121,10 @@ class Transactions(proton.handlers.TransactionHandler):
 class Stomp(stomp.ConnectionListener):
     """A connection of stomp.py whose frames wait in a list."""
 
-    def __init__(self, cluster, node=0, kind=stomp.Connection12, **login):
+    def __init__(self, cluster, node=0, kind=stomp.Connection12, port="stomp", **login):
         self.frames = []
         self.receipts = itertools.count()
-        self.connection = kind([(cluster.nodes[node]["address"], cluster.nodes[node]["stomp"])], auto_decode=False)
+        self.connection = kind([(cluster.nodes[node]["address"], cluster.nodes[node][port])], auto_decode=False)
         self.connection.set_listener("", self)
         self.connection.connect(wait=True, **login)
 
