@@ -18,6 +18,8 @@ from test_keys_command import SOURCE_URL, content, fill_with_every_encoding, key
 LIBRARY = "#!lua name={0}\nredis.register_function('{0}', function() return {1} end)"
 DATABASES = 0, 3
 
+pytestmark = pytest.mark.usefixtures("source")
+
 
 class Following:
     """A command with --follow and --json that runs beside the test."""
@@ -64,7 +66,7 @@ def following(cluster, *words):
             run.reader.join()
 
 
-def test_large_values_move_in_and_out(cluster, source):  # noqa: F811
+def test_large_values_move_in_and_out(cluster):
     value = random.Random(1).randbytes(15 << 20)
     real().rpush("jobs", "first", value, "last")
     with following(cluster, "import", SOURCE_URL) as run:
@@ -157,7 +159,7 @@ def restart(cluster, node, load):
     cluster.start(node)
 
 
-def test_a_redis_under_load_moves_in_and_back_while_nodes_die(cluster, source):
+def test_a_redis_under_load_moves_in_and_back_while_nodes_die(cluster):
     fill_with_every_encoding(real())
     real().function_load(LIBRARY.format("early", 1))
     with contextlib.ExitStack() as commands:
@@ -192,7 +194,7 @@ def test_a_redis_under_load_moves_in_and_back_while_nodes_die(cluster, source):
     assert real().info("commandstats")["cmdstat_flushall"]["calls"] == 1
 
 
-def test_only_the_source_lets_a_key_expire(cluster, source):
+def test_only_the_source_lets_a_key_expire(cluster):
     real().config_set("repl-diskless-sync", "no")
     with following(cluster, "import", SOURCE_URL, "--flush") as run:
         real().set("extended", 1, px=1500)
@@ -209,14 +211,14 @@ def test_only_the_source_lets_a_key_expire(cluster, source):
     assert_both_sides_equal(cluster)
 
 
-def test_the_switch_tells_of_writes_that_go_on(cluster, source):
+def test_the_switch_tells_of_writes_that_go_on(cluster):
     with Load(real()), following(cluster, "import", SOURCE_URL) as run:
         assert run.switch() > 0
     with Load(own(cluster)), following(cluster, "export", SOURCE_URL, "--flush") as run:
         assert run.switch() > 0
 
 
-def test_flushes_and_swaps_are_followed_both_ways(cluster, source):
+def test_flushes_and_swaps_are_followed_both_ways(cluster):
     for at, words in (real, ["import"]), (functools.partial(own, cluster), ["export", "--flush"]):
         at().set("before", 1)
         with following(cluster, *words, SOURCE_URL) as run:
@@ -229,7 +231,7 @@ def test_flushes_and_swaps_are_followed_both_ways(cluster, source):
         assert_both_sides_equal(cluster)
 
 
-def test_a_redis_is_followed_into_the_shards_and_back(cluster, source):
+def test_a_redis_is_followed_into_the_shards_and_back(cluster):
     fill_with_every_encoding(real())
     with contextlib.ExitStack() as commands:
         with Load(real()) as load:
@@ -249,7 +251,7 @@ def test_a_redis_is_followed_into_the_shards_and_back(cluster, source):
     assert real().fcall("sharded", 0) == 7
 
 
-def test_the_standalone_server_moves_into_the_shards(cluster, source):
+def test_the_standalone_server_moves_into_the_shards(cluster):
     fill_with_every_encoding(own(cluster))
     own(cluster, 3).set("elsewhere", 1)
     assert "the key elsewhere of database 3" in keys(cluster, "export", "--into-cluster", "--flush", code=1)
@@ -267,7 +269,7 @@ def test_the_standalone_server_moves_into_the_shards(cluster, source):
     (["--db", "0"], [["SET", "a", 1], ["MOVE", "a", 3]], "a database that is not imported"),
     ([], [["SET", "x" * 70_000, 1]], "is refused: a key has at most 65536 bytes"),
 ])
-def test_a_write_that_cannot_be_applied_ends_the_import(cluster, source, words, commands, message):
+def test_a_write_that_cannot_be_applied_ends_the_import(cluster, words, commands, message):
     with following(cluster, "import", SOURCE_URL, "--flush", *words) as run:
         client = real()
         for command in commands:
@@ -275,7 +277,7 @@ def test_a_write_that_cannot_be_applied_ends_the_import(cluster, source, words, 
         assert message in run.end(1)
 
 
-def test_a_transaction_is_applied_whole_or_not_at_all(cluster, source):
+def test_a_transaction_is_applied_whole_or_not_at_all(cluster):
     with following(cluster, "import", SOURCE_URL) as run:
         own(cluster).set("taken", "by a client of the target")
         real().pipeline().set("first", 1).rpush("taken", 1).execute()
@@ -283,7 +285,7 @@ def test_a_transaction_is_applied_whole_or_not_at_all(cluster, source):
     assert own(cluster).keys() == [b"taken"]
 
 
-def test_writes_that_the_source_no_longer_has_end_the_import(cluster, source):
+def test_writes_that_the_source_no_longer_has_end_the_import(cluster):
     real().config_set("repl-backlog-size", 16384)
     with following(cluster, "import", SOURCE_URL) as run:
         run.process.send_signal(signal.SIGSTOP)
@@ -295,7 +297,7 @@ def test_writes_that_the_source_no_longer_has_end_the_import(cluster, source):
     assert "repl-backlog-size" in errors and "--flush" in errors
 
 
-def test_what_cannot_be_used_is_named_before_any_change(cluster, source):
+def test_what_cannot_be_used_is_named_before_any_change(cluster, tmp_path):
     own(cluster).set("mine", 1)
     real().mset({"usable": 1, "x" * 70_000: 1})
     real().save()
@@ -303,13 +305,14 @@ def test_what_cannot_be_used_is_named_before_any_change(cluster, source):
     for words in ["--follow"], ["--unusable", "refuse"]:
         refused = keys(cluster, "import", SOURCE_URL, "--flush", *words, code=1)
         assert "its name is longer" in refused and "so nothing was" in refused
-    assert "so nothing was" in keys(cluster, "import", "/dev/stdin", "--unusable", "refuse", stdin=source.read_bytes(), code=1)
+    file = (tmp_path / "dump.rdb").read_bytes()
+    assert "so nothing was" in keys(cluster, "import", "/dev/stdin", "--unusable", "refuse", stdin=file, code=1)
     assert own(cluster).keys() == [b"mine"]
-    assert "could not be imported" in keys(cluster, "import", "/dev/stdin", "--flush", stdin=source.read_bytes(), code=1)
+    assert "could not be imported" in keys(cluster, "import", "/dev/stdin", "--flush", stdin=file, code=1)
     assert own(cluster).keys() == [b"usable"]
 
 
-def test_one_copy_goes_into_a_running_redis_but_not_into_its_own_source(cluster, source):
+def test_one_copy_goes_into_a_running_redis_but_not_into_its_own_source(cluster):
     fill_with_every_encoding(own(cluster))
     own(cluster).function_load(LIBRARY.format("copied", 1))
     itself = f"redis://{cluster.nodes[1]['address']}:{cluster.nodes[1]['redis']}"
@@ -318,7 +321,7 @@ def test_one_copy_goes_into_a_running_redis_but_not_into_its_own_source(cluster,
     assert_both_sides_equal(cluster)
 
 
-def test_migrate_of_a_redis_has_asterism_as_its_target(cluster, source):
+def test_migrate_of_a_redis_has_asterism_as_its_target(cluster):
     fill_with_every_encoding(real())
     # MIGRATE sends relative times, which arrive a little later.
     real().pipeline().persist("expiring").persist("long list").execute()
