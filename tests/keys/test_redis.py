@@ -159,9 +159,9 @@ def test_cluster_nodes_names_a_dead_node(cluster):
 
 def test_a_client_that_pauses_within_a_command_that_is_too_large_still_reads_the_error(cluster):
     with socket.create_connection((cluster.nodes[0]["address"], cluster.nodes[0]["redis"]), 30) as connection:
-        connection.sendall(b"*3\r\n$3\r\nset\r\n$1\r\na\r\n$20000000\r\n")
+        connection.sendall(b"*3\r\n$3\r\nset\r\n$1\r\na\r\n$170000000\r\n")
         time.sleep(0.4)
-        connection.sendall(bytes(20_000_000))
+        connection.sendall(bytes(170_000_000))
         assert b"a command has at most" in connection.makefile("rb").readline()
 
 
