@@ -1,5 +1,6 @@
 #include "services/keys/commands/follow.h"
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "services/keys/commands/test_databases.h"
