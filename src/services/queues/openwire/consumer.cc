@@ -16,7 +16,7 @@ constexpr BytesView single_consumer_argument = "x-single-active-consumer";
 
 /// The same text as for AMQP 1.0, since another selector would replace a durable subscription.
 Bytes without_local(const Bytes& selector, BytesView client_id) {
-  const Bytes condition = fmt::format(R"("{0}" IS NULL OR "{0}" <> {1})", origin_header, selector_literal(client_id));
+  Bytes condition = fmt::format(R"("{0}" IS NULL OR "{0}" <> {1})", origin_header, selector_literal(client_id));
   if (selector.empty()) return condition;
   return fmt::format("({}) AND ({})", std::min(selector, condition), std::max(selector, condition));
 }
