@@ -96,7 +96,7 @@ def test_the_node_that_serves_the_page_may_die(page, shop):
     page.open(*at(shop))
     wait_until(lambda: all_up(page), 20, "three nodes up")
     page.press("Kill n1")
-    wait_until(lambda: "n1 does not answer" in page.text(".banner"), 20, "the page to say so")
+    wait_until(lambda: "n1 does not answer" in page.text(".banner[role=alert]"), 20, "the page to say so")
     assert page.texts(".banner a") == ["n2", "n3"]
     page.click(".banner a", "n2")
     wait_until(lambda: page.text(".summary").endswith("seen from n2"), 20, "the console of n2")
