@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 
 #include "services/keys/commands/command.h"
 #include "services/keys/keys.pb.h"
