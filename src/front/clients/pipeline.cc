@@ -43,6 +43,21 @@ void Pipeline::Ticket::answered() {
   pipeline.progress_.wake_all();
 }
 
+void Pipeline::add_shared(const Buffer& bytes) {
+  for (size_t at = 0; at < bytes.size(); at += output_write_bytes_max)
+    shared_.push_back(bytes.slice(at, output_write_bytes_max));
+  writing_output_bytes_ += bytes.size();
+}
+
+void Pipeline::share(const Buffer& payload) {
+  ASSERT(!options_.frame);
+  if (closed_) return;
+  frame_output();
+  add_shared(std::exchange(framed_, {}));
+  add_shared(payload);
+  start_writing();
+}
+
 void Pipeline::flush() {
   if (closed_) {
     Bytes().swap(output_);
@@ -106,7 +121,7 @@ Task<void> Pipeline::write_until_idle() {
   while (!closed_) {
     frame_output();
     pending_ -= std::exchange(answered_in_output_, 0);
-    if (!framed_.empty())
+    if (!framed_.empty() || !shared_.empty())
       co_await write_framed();
     else if (has_ready_answer())
       co_await write_answers();
@@ -118,18 +133,21 @@ Task<void> Pipeline::write_until_idle() {
 }
 
 Task<void> Pipeline::write_framed() {
-  const Buffer bytes(std::exchange(framed_, {}));
-  writing_output_bytes_ = bytes.size();
+  add_shared(std::exchange(framed_, {}));
+  Buffers pieces = std::exchange(shared_, {});
   progress_.wake_all();
-  while (!closed_ && writing_output_bytes_ > 0) {
-    const size_t size = std::min(writing_output_bytes_, output_write_bytes_max);
-    count_sent(size);
-    if (!co_await write(*stream_, Buffers{bytes.slice(bytes.size() - writing_output_bytes_, size)})) close();
+  for (auto next = pieces.begin(); next != pieces.end();) {
+    Buffers some;
+    size_t size = 0;
+    while (next != pieces.end() && size < output_write_bytes_max) size += some.emplace_back(std::move(*next++)).size();
+    if (!closed_) {
+      count_sent(size);
+      if (!co_await write(*stream_, std::move(some))) close();
+    }
     writing_output_bytes_ -= size;
     watch_backlog(true);
     progress_.wake_all();
   }
-  writing_output_bytes_ = 0;
 }
 
 Task<void> Pipeline::write_answers() {
@@ -177,6 +195,7 @@ void Pipeline::close() {
   backlog_timer_.cancel();
   Bytes().swap(output_);
   Bytes().swap(framed_);
+  writing_output_bytes_ -= size_of(std::exchange(shared_, {}));
   progress_.wake_all();
 }
 

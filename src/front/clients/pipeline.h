@@ -114,6 +114,8 @@ class Pipeline {
     if (output_.empty()) borrow_buffer();
     return output_;
   }
+  /// As appending to output(), without a copy. Only without Options::frame. Call output() again afterwards.
+  void share(const Buffer& payload);
   void flush();
   /// Applies `frame` to what output() has so far: call it before the framing changes.
   void frame_output();
@@ -126,6 +128,7 @@ class Pipeline {
  private:
   void borrow_buffer();
   void return_buffer(Bytes buffer);
+  void add_shared(const Buffer& bytes);
   void send_output();
   void start_writing();
   Task<void> write_until_idle();
@@ -141,7 +144,8 @@ class Pipeline {
   std::list<Answer> answers_;  // with `in_order`: one for each pending request
   Bytes output_;
   Bytes framed_;                     // for the wire, before output_
-  size_t writing_output_bytes_ = 0;  // before framed_
+  Buffers shared_;                   // before framed_
+  size_t writing_output_bytes_ = 0;  // of shared_, and of what is being written before it
   MemoryShare::Hold held_{options_.memory};
   size_t pending_ = 0, running_ = 0, running_bytes_ = 0;
   size_t answered_in_output_ = 0;  // of the pending requests
