@@ -150,6 +150,7 @@ class Side:
 
     def __init__(self, broker, vhost):
         self.connection = connect(broker, virtual_host=vhost)
+        self.refused = set()  # the bodies of transactions that failed
         self.open()
         self.channel.exchange_declare("dead", "fanout")
         self.channel.queue_declare("dead")
@@ -188,6 +189,14 @@ class Side:
         return got
 
     def transaction(self, messages, commits):
+        """After a refusal RabbitMQ keeps the messages that had room, and Asterism none."""
+        result = outcome(lambda: self.publish_together(messages, commits))
+        if result == 406:
+            self.refused.add(messages[0][1])
+            self.channel.queue_purge(messages[0][0])
+        return result
+
+    def publish_together(self, messages, commits):
         with self.connection.channel() as channel:
             channel.tx_select()
             for queue, body in messages:
@@ -199,7 +208,8 @@ class Side:
 
     def dead_letters(self):
         letters = iter(lambda: self.channel.basic_get("dead", True), (None, None, None))
-        return [json.dumps(described(*each), sort_keys=True, default=repr) for each in letters]
+        return [json.dumps(described(*each), sort_keys=True, default=repr) for each in letters
+                if each[2].decode() not in self.refused]
 
 
 class Operations:

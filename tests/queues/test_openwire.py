@@ -40,13 +40,13 @@ def message_id(number):
 class Client:
     """It has failover, and one consumer, which pulls. Calls return the exception's bytes, or None."""
 
-    def __init__(self, cluster, node=0):
+    def __init__(self, cluster, node=0, is_reconnect=False):
         self.socket = socket.create_connection((cluster.nodes[node]["address"], cluster.nodes[node]["openwire"]), 30)
         self.input = self.socket.makefile("rb")
         self.write(b"\1ActiveMQ" + struct.pack(">i", 12) + NULL)
         assert self.read().startswith(b"\1ActiveMQ\0\0\0\x0c") and b"asterism" in self.read()
         self.write(bytes([CONNECTION_CONTROL]) + NULL * 14)  # as after a failover
-        self.refusal = self.call(CONNECTION_INFO, CONNECTION, text("client"), NULL * 6, b"\1\0", NULL)
+        self.refusal = self.call(CONNECTION_INFO, CONNECTION, text("client"), NULL * 6, bytes([True, is_reconnect]), NULL)
 
     def write(self, frame):
         self.socket.sendall(struct.pack(">I", len(frame)) + frame)
@@ -132,6 +132,19 @@ def test_a_replayed_transaction_fails_if_its_message_has_returned(cluster):
     assert client.pull().endswith(struct.pack(">i", 1))  # its redeliveries
     assert transfer() is None
     assert (length(cluster, "input"), length(cluster, "output")) == (0, 1)
+
+
+def test_a_replayed_transaction_fails_if_it_may_have_lost_its_acknowledgements(cluster):
+    client = Client(cluster, is_reconnect=True)
+
+    def send():
+        assert client.call(TRANSACTION_INFO, CONNECTION, TRANSACTION, BEGIN) is None
+        assert client.send("replayed-output", 2, b"bill", TRANSACTION) is None
+        return client.call(TRANSACTION_INFO, CONNECTION, TRANSACTION, COMMIT)
+
+    assert client.consume("replayed-input") is None
+    assert b"TransactionRolledBackException" in send() and send() is None
+    assert length(cluster, "replayed-output") == 1
 
 
 def test_amqp_and_stomp_have_activemqs_names_on_this_port(cluster):

@@ -21,9 +21,13 @@ inline constexpr Defect take_duplicates{"take_duplicates"};
 inline constexpr Defect ignore_group_locks{"ignore_group_locks"};
 /// Deleting a message whose lease has ended is answered, and does nothing.
 inline constexpr Defect ignore_late_deletes{"ignore_late_deletes"};
+/// The coordinator of a transaction leaves it to the client's node to tell the other groups of the commit.
+inline constexpr Defect withhold_decision{"withhold_decision"};
+/// A transaction is committed although a queue has refused its part.
+inline constexpr Defect commit_despite_refusal{"commit_despite_refusal"};
 
 inline constexpr Defect all[] = {confirm_before_commit, answer_before_settling, forget_redelivered,
                                  drop_unacknowledged,   drop_dead_letters,      take_duplicates,
-                                 ignore_group_locks,    ignore_late_deletes};
+                                 ignore_group_locks,    ignore_late_deletes, withhold_decision, commit_despite_refusal};
 
 }  // namespace asterism::queues::defect

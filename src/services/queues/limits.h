@@ -15,6 +15,7 @@ inline constexpr FeatureLevel protocols_feature_level = 14;
 inline constexpr FeatureLevel waiting_copies_feature_level = 18, packs_feature_level = 18;
 inline constexpr FeatureLevel recalls_feature_level = 18, policies_feature_level = 18, poisons_feature_level = 18,
                               plugin_exchanges_feature_level = 18, clients_feature_level = 18;
+inline constexpr FeatureLevel atomic_commits_feature_level = 18;
 /// OpenWire, and the envelopes of its messages.
 inline constexpr FeatureLevel openwire_feature_level = 18;
 

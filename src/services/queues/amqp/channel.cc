@@ -1,7 +1,5 @@
 #include "services/queues/amqp/channel.h"
 
-#include "services/queues/defects.h"
-
 namespace asterism::queues::amqp {
 
 namespace {
@@ -199,16 +197,13 @@ Task<Verdict> Channel::take_transaction_method(MethodId id) {
   co_return reply({}, {.id = tx_rollback_ok});
 }
 
-/// The messages are stored before the acknowledgements are sent. So a failure between them repeats work, and loses
-/// none.
 Task<Verdict> Channel::commit() {
-  Sender& sender = link_.session.sender();
-  CO_TRY_STATUS(co_await publisher_.commit());
-  CO_TRY_STATUS(co_await sender.drain());
-  publisher_.answer();
-  if (publisher_.was_refused()) co_return refuse(ReplyCode::precondition_failed, "partial tx completion");
-  for (const Settled& each : std::exchange(transaction_, {})) consumers_.settle(each.deliveries, each.kind);
-  if (!link_.broker.context.defects.has(defect::answer_before_settling)) CO_TRY_STATUS(co_await sender.drain());
+  std::vector<Settlement> settlements;
+  for (const Settled& each : transaction_)
+    for (const auto& [tag, sent] : each.deliveries)
+      settlements.push_back({.delivery = {.holder = sent.holder, .number = sent.number}, .kind = each.kind});
+  CO_TRY_STATUS(co_await publisher_.commit(settlements));
+  for (const Settled& each : std::exchange(transaction_, {})) consumers_.note_settled(each.deliveries);
   co_return reply({}, {.id = MethodId::tx_commit_ok});
 }
 

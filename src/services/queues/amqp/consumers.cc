@@ -185,8 +185,12 @@ std::expected<Consumers::Deliveries, Refusal> Consumers::take(uint64_t tag, bool
 }
 
 void Consumers::settle(const Deliveries& deliveries, Sender::Settlement kind) {
+  for (const auto& [tag, each] : deliveries) link_.session.sender().settle(*each.holder, each.number, kind);
+  note_settled(deliveries);
+}
+
+void Consumers::note_settled(const Deliveries& deliveries) {
   for (const auto& [tag, each] : deliveries) {
-    link_.session.sender().settle(*each.holder, each.number, kind);
     if (each.consumer == 0) continue;
     --unsettled_;
     const auto own = unsettled_by_consumer_.find({each.holder, each.consumer});

@@ -41,6 +41,8 @@ class Consumers {
   std::expected<Deliveries, Refusal> take(uint64_t tag, bool multiple);
   void put_back(Deliveries deliveries) { unacknowledged_.merge(deliveries); }
   void settle(const Deliveries& deliveries, Sender::Settlement kind);
+  /// For those that a commit has settled.
+  void note_settled(const Deliveries& deliveries);
   /// Ends all consumers, and requeues all deliveries.
   void close();
 

@@ -76,18 +76,19 @@ Task<Verdict> Publisher::send(const Bytes& reply_address) {
   if (mode_ != Mode::transactions) co_return co_await publish(std::move(whole));
   CO_TRY_STATUS(co_await link_.session.check_publish(whole.publication));
   CO_TRY_STATUS(count_unsent(whole.publication.message.size() + Link::publication_weight));
-  transaction_.push_back(std::move(whole));
+  transaction_.push_back(std::move(whole.publication));
+  is_mandatory_.push_back(whole.mandatory);
   co_return Verdict();
 }
 
 Task<Verdict> Publisher::publish(Whole whole) {
   Sent sent{.receipt = std::make_shared<Receipt>(),
             .tag = mode_ == Mode::confirms ? ++last_tag_ : 0,
-            .returned_message = {},
+            .to_return = nullptr,
             .began = link_.broker.context.executor.now()};
   CO_TRY_STATUS(co_await link_.session.publish(whole.publication, sent.receipt));
-  if (whole.mandatory) sent.returned_message = std::move(whole.publication.message);
-  unanswered_bytes_ += sent.returned_message.size() + Link::publication_weight;
+  if (whole.mandatory) sent.to_return = std::make_unique<Publication>(std::move(whole.publication));
+  unanswered_bytes_ += sent.weight();
   sent_.push_back(std::move(sent));
   if (unanswered_bytes_ < unanswered_bytes_max) co_return Verdict();
   CO_TRY_STATUS(co_await link_.session.sender().drain());
@@ -95,15 +96,30 @@ Task<Verdict> Publisher::publish(Whole whole) {
   co_return Verdict();
 }
 
-Task<Verdict> Publisher::commit() {
-  for (Whole& whole : transaction_) CO_TRY_STATUS(co_await publish(std::move(whole)));
+Task<Verdict> Publisher::commit(std::span<const Settlement> settlements) {
+  const ServiceContext& context = link_.broker.context;
+  const Instant began = context.executor.now();
+  const TransactionContent content{.publications = transaction_, .settlements = settlements, .needs_queues = false};
+  CO_TRY(const std::vector<bool> is_routed, co_await commit_transaction(link_, content));
+  const Duration took = context.executor.now() - began;
+  for (size_t i = 0; i < transaction_.size(); ++i) {
+    context.traffic.count(took, false);
+    if (is_mandatory_[i] && !is_routed[i]) send_return(transaction_[i]);
+  }
   roll_back();
   co_return Verdict();
 }
 
 void Publisher::roll_back() {
   transaction_.clear();
+  is_mandatory_.clear();
   uncount_unsent(unsent_bytes_);
+}
+
+void Publisher::send_return(const Publication& publication) {
+  constexpr auto no_route = static_cast<uint64_t>(ReplyCode::no_route);
+  const Method method{.id = MethodId::basic_return, .reply_text = "NO_ROUTE", .reply_code = no_route};
+  if (const Result<Message> message = Message::decode(publication.message)) link_.send(channel_, method, *message);
 }
 
 void Publisher::answer() {
@@ -116,13 +132,11 @@ void Publisher::answer() {
   };
   for (; !sent_.empty() && sent_.front().receipt->open == 0; sent_.pop_front()) {
     const Sent& sent = sent_.front();
-    unanswered_bytes_ -= sent.returned_message.size() + Link::publication_weight;
+    unanswered_bytes_ -= sent.weight();
     link_.broker.context.traffic.count(now - sent.began, sent.receipt->is_refused);
-    const bool returns = !sent.receipt->is_routed && !sent.returned_message.empty();
-    if (const auto message = returns ? Message::decode(sent.returned_message) : Message(); returns && message) {
+    if (sent.to_return && !sent.receipt->is_routed) {
       send_confirm();
-      constexpr auto no_route = static_cast<uint64_t>(ReplyCode::no_route);
-      link_.send(channel_, {.id = MethodId::basic_return, .reply_text = "NO_ROUTE", .reply_code = no_route}, *message);
+      send_return(*sent.to_return);
     }
     if (!sent.receipt->is_refused) {
       confirm.multiple = confirm.delivery_tag != 0;
@@ -130,7 +144,6 @@ void Publisher::answer() {
       continue;
     }
     send_confirm();
-    was_refused_ |= mode_ == Mode::transactions;
     if (sent.tag != 0) link_.send(channel_, {.id = MethodId::basic_nack, .delivery_tag = sent.tag});
   }
   send_confirm();

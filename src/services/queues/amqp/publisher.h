@@ -4,6 +4,7 @@
 #include <deque>
 
 #include "services/queues/amqp/link.h"
+#include "services/queues/broker/commit.h"
 
 namespace asterism::queues::amqp {
 
@@ -25,11 +26,9 @@ class Publisher {
   /// `reply_address`: of the channel's consumer of direct replies.
   Task<Verdict> send(const Bytes& reply_address);
 
-  /// Sends the messages of the transaction. They are stored when the sender is drained, unless was_refused().
-  Task<Verdict> commit();
+  /// Commits the messages of the transaction together with these, and returns the mandatory ones that no queue got.
+  Task<Verdict> commit(std::span<const Settlement> settlements);
   void roll_back();
-  /// Since the last call.
-  bool was_refused() { return std::exchange(was_refused_, false); }
   /// Confirms and returns the messages that have their outcomes, in order.
   void answer();
 
@@ -47,24 +46,27 @@ class Publisher {
   struct Sent {
     std::shared_ptr<Receipt> receipt;
     uint64_t tag = 0;        // 0 without confirms
-    Bytes returned_message;  // of a mandatory one
+    std::unique_ptr<Publication> to_return;  // null unless it is mandatory
     Instant began;
+
+    size_t weight() const { return (to_return ? to_return->message.size() : 0) + Link::publication_weight; }
   };
 
   Verdict count_unsent(size_t bytes);
   void uncount_unsent(size_t bytes);
   Task<Verdict> publish(Whole whole);
+  void send_return(const Publication& publication);
 
   Link& link_;
   const uint16_t channel_;
   Mode mode_ = Mode::plain;
   std::optional<Arriving> arriving_;
-  std::vector<Whole> transaction_;
+  std::vector<Publication> transaction_;
+  std::vector<bool> is_mandatory_;  // for each of transaction_
   size_t unsent_bytes_ = 0;
   std::deque<Sent> sent_;
   size_t unanswered_bytes_ = 0;
   uint64_t last_tag_ = 0;
-  bool was_refused_ = false;
 };
 
 }  // namespace asterism::queues::amqp

@@ -201,7 +201,7 @@ Task<Status> Channel::disposition(const Items& fields) {
         link->decline(delivery);
         declining[each->second.handle] = link;
       } else if (transaction != peer_.transactions.end()) {
-        transaction->second.add(Transaction::Settlement{.delivery = delivery, .kind = *kind});
+        transaction->second.add(Settlement{.delivery = delivery, .kind = *kind});
       } else {
         peer_.session.sender().settle(*delivery.holder, delivery.number, *kind);
       }

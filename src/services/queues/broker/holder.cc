@@ -2,8 +2,15 @@
 
 namespace asterism::queues {
 
+static std::unexpected<Error> holder_is_lost() { return fail(ErrorCode::closed, "this node has lost its queues"); }
+
+Task<Status> Holder::await_opening() {
+  while (is_opening_) co_await opened_.wait();
+  co_return is_lost_ ? holder_is_lost() : Status();
+}
+
 Task<Result<proto::Outcome>> Holder::propose(proto::Command command) {
-  if (is_lost_) return finished<Result<proto::Outcome>>(fail(ErrorCode::closed, "this node has lost its queues"));
+  if (is_lost_) return finished<Result<proto::Outcome>>(holder_is_lost());
   command.set_holder(id_);
   return watch(groups_.propose(group_, command));
 }
@@ -86,7 +93,9 @@ Task<bool> Holders::is_alive(NodeId node, uint64_t holder) {
 
 /// The group's leader drops the holder when this node names it no more.
 Task<void> Holders::run(std::shared_ptr<Holder> holder, Task<Result<proto::Outcome>> opening) {
-  (void)co_await std::move(opening);
+  if (const auto opened = co_await std::move(opening); !opened) holder->lose(opened.error());
+  holder->is_opening_ = false;
+  holder->opened_.wake_all();
   while (!holder->is_lost_) {
     if (const Status taken = co_await holder->take_deliveries(); !taken) holder->lose(taken.error());
     if (holder->users_.empty()) holder->lose({ErrorCode::closed, "it is idle"});

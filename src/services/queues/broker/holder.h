@@ -23,6 +23,9 @@ class Holder {
 
   /// As QueueGroups::propose, in the holder's name. The holder must outlive the task.
   Task<Result<proto::Outcome>> propose(proto::Command command);
+  /// Waits until the group has opened the holder. Errors: closed (it is lost).
+  Task<Status> await_opening();
+  void lose(const Error& why);
   /// The first ones of these deliveries, with their messages.
   Task<Result<proto::Answer>> read(std::vector<uint64_t> deliveries);
 
@@ -37,12 +40,12 @@ class Holder {
 
   Task<Result<proto::Outcome>> watch(Task<Result<proto::Outcome>> proposed);
   Task<Status> take_deliveries();
-  void lose(const Error& why);
 
   QueueGroups& groups_;
   const uint32_t group_;
   const uint64_t id_;
-  bool is_lost_ = false;
+  bool is_lost_ = false, is_opening_ = true;
+  WaitQueue opened_;
   uint64_t last_consumer_ = 0;
   uint64_t read_through_ = 0;
   std::map<uint64_t, Deliver> consumers_;

@@ -13,6 +13,13 @@ constexpr size_t enqueue_weight = 128;
 
 }  // namespace
 
+Status check_receipt(const Receipt& receipt, bool to_queue) {
+  if (receipt.is_refused)
+    return fail(ErrorCode::too_large, "a queue has reached its maximal length, or is local to a node that is down");
+  if (to_queue && !receipt.is_routed) return fail(ErrorCode::not_found, "the queue is deleted");
+  return {};
+}
+
 void Sender::enqueue(const proto::QueueName& queue, BytesView message, const std::shared_ptr<Receipt>& receipt,
                      bool is_admitted) {
   const size_t bytes = message.size() + enqueue_weight;

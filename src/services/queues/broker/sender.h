@@ -12,6 +12,9 @@ struct Receipt {
   bool is_refused = false;  // by a queue that is too long, or whose only node is down
 };
 
+/// Of a complete receipt. `to_queue`: see Publication::needs_queue. Errors: too_large, not_found.
+Status check_receipt(const Receipt& receipt, bool to_queue);
+
 /// After a failure() no receipt is completed any more. Destroying it drops what is not sent yet.
 class Sender {
  public:

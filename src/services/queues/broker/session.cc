@@ -414,24 +414,30 @@ Task<Status> Session::check_publish(const Publication& publication) {
   co_return Status();
 }
 
-Task<Status> Session::publish(const Publication& publication, std::shared_ptr<Receipt> receipt, bool is_admitted) {
+Result<Routing> Session::routing_of(const Publication& publication) const {
+  TRY(const VirtualHost* host, broker_.exchanges.topology().vhost(vhost()));
+  Routing routing;
+  routing.targets = route(*host, publication.exchange, publication.routing_keys,
+                          publication.headers ? &*publication.headers : nullptr, publication.message, &routing.delayed);
+  if (!routing.delayed.empty()) {
+    TRY(routing.delayed_message, delayed_copy(publication.message, broker_.context.clock));
+  }
+  return routing;
+}
+
+Task<Status> Session::publish(const Publication& publication, std::shared_ptr<Receipt> receipt) {
   ++receipt->open;
   CO_TRY_STATUS(co_await check_publish(publication));
-  CO_TRY(const VirtualHost* host, broker_.exchanges.topology().vhost(vhost()));
-  std::set<Bytes> delayed;
-  const Targets targets = route(*host, publication.exchange, publication.routing_keys,
-                                publication.headers ? &*publication.headers : nullptr, publication.message, &delayed);
-  CO_TRY(const Bytes later, delayed.empty() ? Bytes() : delayed_copy(publication.message, broker_.context.clock));
+  CO_TRY(const Routing routing, routing_of(publication));
   ++broker_.published;
-  for (const auto& [name, id] : targets) {
+  for (const auto& [name, id] : routing.targets) {
     if (id == 0 && DirectReplies::is_address(name)) {
       broker_.direct_replies.send(name, publication.message);
       receipt->is_routed = true;
       continue;
     }
     if (sender_.is_full()) CO_TRY_STATUS(co_await sender_.make_room());
-    sender_.enqueue(queue_name(vhost(), name, id), delayed.contains(name) ? later : publication.message, receipt,
-                    is_admitted);
+    sender_.enqueue(queue_name(vhost(), name, id), routing.message_for(name, publication), receipt);
   }
   --receipt->open;
   co_return Status();

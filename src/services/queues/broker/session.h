@@ -31,6 +31,18 @@ struct Publication {
   static Result<Publication> of(Message message, Properties properties);
 };
 
+/// Where a publication goes.
+struct Routing {
+  Targets targets{};
+  /// Those behind a delayed exchange, and the message as they get it.
+  std::set<Bytes> delayed{};
+  Bytes delayed_message{};
+
+  const Bytes& message_for(const Bytes& queue, const Publication& publication) const {
+    return delayed.contains(queue) ? delayed_message : publication.message;
+  }
+};
+
 struct QueueDeclaration {
   Bytes name{};  // empty: the session chooses one
   bool durable = false, exclusive = false, auto_delete = false;
@@ -92,10 +104,12 @@ class Session {
 
   /// Call it whenever more of the client's messages have arrived. They share one refresh of the topology.
   void note_arrival() { has_fresh_topology_ = false; }
-  /// The receipt is complete when its `open` is 0. The sender must be flushed for that. `is_admitted`: see Sender.
-  Task<Status> publish(const Publication& publication, std::shared_ptr<Receipt> receipt, bool is_admitted = false);
+  /// The receipt is complete when its `open` is 0. The sender must be flushed for that.
+  Task<Status> publish(const Publication& publication, std::shared_ptr<Receipt> receipt);
   /// Whether publish() would find the exchange, and be allowed to use it.
   Task<Status> check_publish(const Publication& publication);
+  /// After check_publish().
+  Result<Routing> routing_of(const Publication& publication) const;
 
   /// `consumer` has a number from the holder.
   Task<Status> consume(Holder& holder, Bytes queue, proto::Consumer consumer);

@@ -1,18 +1,13 @@
 // The messages and acknowledgements of a client that wait for its commit.
 #pragma once
 
-#include "services/queues/broker/inbox.h"
+#include "services/queues/broker/commit.h"
 
 namespace asterism::queues {
 
 class Transaction {
  public:
   static constexpr size_t open_max = 10'000;  // of a connection
-
-  struct Settlement {
-    Unacknowledged delivery{};
-    Sender::Settlement kind = proto::Command::Settle::ACKNOWLEDGE;
-  };
 
   /// The link must outlive it.
   explicit Transaction(ClientLink& link) : link_(link) {}
@@ -24,25 +19,17 @@ class Transaction {
   void add(Settlement settlement) { settlements_.push_back(settlement); }
   /// One of its messages was refused, which a client that sends without waiting may not notice: commit() fails.
   void spoil(const Error& why) { intact_ = fail(why); }
-  /// Stores the messages, and then the settlements. After an error roll_back() must follow, and some messages may be
-  /// stored if a queue has failed meanwhile. Errors: those of Session; too_large (a queue is full), not_found (one is
-  /// deleted).
+  /// After an error roll_back() must follow. Errors: those of commit_transaction().
   Task<Status> commit();
   /// Requeues the deliveries.
   void roll_back();
 
  private:
-  Task<Result<bool>> admit();
-
   ClientLink& link_;
   std::vector<Publication> publications_;
   std::vector<Settlement> settlements_;
   size_t bytes_ = 0;
   Status intact_;
 };
-
-/// Of a complete receipt. `to_queue`: see Publication::needs_queue. Errors: too_large,
-/// not_found.
-Status check_receipt(const Receipt& receipt, bool to_queue);
 
 }  // namespace asterism::queues

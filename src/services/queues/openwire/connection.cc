@@ -160,6 +160,7 @@ class Connection {
     CO_TRY(Publication publication, publication_of(sent, target));
     if (sent.transaction) {
       CO_TRY(LocalTransaction * transaction, find_transaction(*sent.transaction));
+      transaction->session = sent.id.key.producer.session;
       co_return co_await transaction->add(std::move(publication));
     }
     pending_.needs_queue = publication.needs_queue();
@@ -211,6 +212,7 @@ class Connection {
     while (turns_.contains(last_turn_)) ++last_turn_;
     turns_[last_turn_] = consumer;
     turn_of_[info.id] = last_turn_;
+    if (is_replaying_ && replayed_sessions_.size() < Inbox::consumers_max) replayed_sessions_.insert(info.id.session);
     link_.deliverable.wake_all();
     co_return Status();
   }
@@ -234,6 +236,7 @@ class Connection {
     const bool consumes = ack.kind == MessageAck::Kind::standard || ack.kind == MessageAck::Kind::individual;
     if (ack.transaction && consumes) {
       CO_TRY(LocalTransaction * transaction, find_transaction(*ack.transaction));
+      transaction->session = ack.consumer.session;
       transaction->acknowledge(consumer, ack);
     } else if (consumer) {
       CO_TRY_STATUS(co_await consumer->acknowledge(ack));
@@ -255,6 +258,10 @@ class Connection {
     if (info.step == commit) {
       pending_.is_commit = true;
       CO_TRY(LocalTransaction * transaction, find_transaction(*info.id));
+      // A client replays the messages of an open transaction, but not the acknowledgements that it had sent.
+      const bool may_be_replayed = transaction->session && replayed_sessions_.erase(*transaction->session) > 0;
+      if (may_be_replayed && !transaction->has_acknowledged())
+        transaction->spoil({ErrorCode::invalid_argument, "a failover may have lost the transaction's acknowledgements"});
       outcome = co_await transaction->commit();
     }
     transactions_.erase(*info.id);
@@ -343,6 +350,7 @@ class Connection {
   uint16_t last_turn_ = 0;
   std::set<Id> windowed_producers_;
   std::map<int64_t, LocalTransaction> transactions_;
+  std::set<int64_t> replayed_sessions_;  // that had consumers before a failover, and have not committed since
   Unanswered pending_;  // the command that is being taken
   std::vector<Unanswered> unanswered_;
   bool has_ended_ = false;

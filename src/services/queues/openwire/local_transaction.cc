@@ -22,7 +22,7 @@ Task<Status> LocalTransaction::commit() {
   for (const Acknowledged& each : acknowledged_) {
     const std::optional<Unacknowledged> delivery = each.consumer->delivery(each.sequence);
     if (!delivery) co_return fail(message_has_returned());
-    transaction_.add(Transaction::Settlement{.delivery = *delivery});
+    transaction_.add(Settlement{.delivery = *delivery});
   }
   CO_TRY_STATUS(co_await transaction_.commit());
   is_committed_ = true;

@@ -18,8 +18,12 @@ class LocalTransaction {
   void spoil(const Error& why) { transaction_.spoil(why); }
   /// `consumer` is null if the connection does not have it.
   void acknowledge(const std::shared_ptr<Consumer>& consumer, const MessageAck& ack);
+  bool has_acknowledged() const { return !acknowledged_.empty(); }
   /// Once. Errors: those of Transaction::commit; invalid_argument (an acknowledged message is back in its queue).
   Task<Status> commit();
+
+  /// The number of the client's session, which its messages and acknowledgements tell.
+  std::optional<int64_t> session;
 
  private:
   struct Acknowledged {

@@ -6,6 +6,7 @@
 #include "services/queues/amqp/client.h"
 #include "services/queues/message/field_table.h"
 #include "services/queues/simulation/aws_workload.h"
+#include "services/queues/simulation/transfer_workload.h"
 
 namespace asterism::queues {
 
@@ -253,6 +254,7 @@ class QueueWorkload final : public simulation::Workload {
 std::unique_ptr<simulation::Workload> make_queue_workload(simulation::ClientView& cluster, simulation::Verdict& verdict,
                                                           Random& plan) {
   if (plan.chance(0.4)) return aws::make_workload(cluster, verdict, plan);
+  if (plan.chance(0.4)) return make_transfer_workload(cluster, verdict, plan);
   return simulation::make_workload<QueueWorkload>(cluster, verdict, plan);
 }
 

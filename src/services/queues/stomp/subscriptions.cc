@@ -160,7 +160,7 @@ Status Subscriptions::settle(const Frame& frame, Transaction* transaction) {
   for (; each != unacknowledged.end() && each->first <= id; each = unacknowledged.erase(each)) {
     owners_.erase(each->first);
     if (transaction != nullptr)
-      transaction->add(Transaction::Settlement{.delivery = each->second, .kind = kind});
+      transaction->add(Settlement{.delivery = each->second, .kind = kind});
     else
       link_.session.sender().settle(*each->second.holder, each->second.number, kind);
   }

@@ -85,6 +85,12 @@ inline constexpr char holder_consumers = 'u';
 inline constexpr char holder_queues = 'x';
 /// With the number of a delivery: Held.
 inline constexpr char holder_deliveries = 'h';
+/// With the id of a transaction: StagedTransaction.
+inline constexpr char holder_transactions = 't';
+/// Command::Stage, with only its steps.
+inline Bytes staged_part(uint64_t holder, uint64_t transaction, uint64_t number) {
+  return of('w', {holder, transaction, number});
+}
 /// Errand.
 inline Bytes errand(uint64_t number) { return of('e', {number}); }
 /// Parking, while it has commands; each Command.

@@ -134,6 +134,10 @@ bool refuses_overflow(const proto::Policy& policy) {
 bool exceeds_length(const proto::Policy& policy, const proto::QueueState& state, uint64_t messages, uint64_t bytes) {
   const uint64_t messages_max = std::max(policy.max_length(), state.restored_ready());
   const uint64_t bytes_max = std::max(policy.max_length_bytes(), state.restored_bytes());
+  if (policy.overflow() != proto::Policy::DROP_HEAD) {
+    messages += state.reserved();
+    bytes += state.reserved_bytes();
+  }
   return (policy.has_max_length() && state.ready() + messages > messages_max) ||
          (policy.has_max_length_bytes() && state.ready_bytes() + bytes > bytes_max);
 }

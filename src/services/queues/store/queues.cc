@@ -47,6 +47,8 @@ Status Queues::take_kind(const proto::Command& command, proto::Outcome& outcome)
   using Command = proto::Command;
   const uint64_t holder = command.holder();
   if (command.has_drop_holder()) return drop_holder(holder);
+  if (command.has_conclude()) return conclude(holder, command.conclude(), outcome);
+  if (command.has_inquire()) return answer_inquiry(holder, command.inquire());
   if (command.has_open_holder()) {
     records_.add_holder(holder, command.open_holder());
     effects_.call_caretaker();
@@ -68,6 +70,8 @@ Status Queues::take_kind(const proto::Command& command, proto::Outcome& outcome)
       for (const uint64_t each : command.settle().deliveries())
         TRY_STATUS(settle(holder, each, command.settle().kind()));
       return {};
+    case Command::kStage:
+      return stage(holder, command.stage(), outcome);
     case Command::kTend: {
       TRY(Queue * due, records_.change_queue(command.tend()));
       if (due != nullptr) due->state.clear_timer_us();
@@ -411,6 +415,7 @@ Status Queues::drain(ConsumerId id, proto::Outcome& outcome) {
 Status Queues::drop_holder(uint64_t id) {
   proto::Holder* holder = records_.change_holder(id);
   if (holder == nullptr) return {};
+  if (!holder->dropping()) TRY_STATUS(send_inquiries(id));
   holder->set_dropping(true);
   effects_.wake(key::holder(id));
   const auto first = [&](char kind) {
@@ -428,6 +433,9 @@ Status Queues::drop_holder(uint64_t id) {
     TRY_STATUS(delete_queue(*queue));
   }
   steps_left_ -= std::ssize(exclusive);
+  // A transaction may have acknowledged some of the deliveries. Its conclusion calls this again.
+  TRY(const auto undecided, transactions_of(id, 1));
+  if (steps_left_ > 0 && !undecided.empty()) return {};
   TRY(const auto deliveries, first(key::holder_deliveries));
   const auto kind =
       defects_.has(defect::drop_unacknowledged) ? proto::Command::Settle::ACKNOWLEDGE : proto::Command::Settle::REQUEUE;

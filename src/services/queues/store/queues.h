@@ -132,6 +132,15 @@ class Queues {
   Status send_parked(uint32_t group);
   Status send_parked_after(Duration pause, uint32_t group);
 
+  // transactions.cc
+  Status stage(uint64_t holder, const proto::Command::Stage& command, proto::Outcome& outcome);
+  Result<proto::Command::Stage> reserve(const proto::Command::Stage& command, proto::Outcome& outcome);
+  Status conclude(uint64_t holder, const proto::Command::Conclude& command, proto::Outcome& outcome);
+  Status conclude_step(uint64_t holder, const proto::Command& step, bool is_committed);
+  Status send_inquiries(uint64_t holder);
+  Status answer_inquiry(uint64_t holder, const proto::Command::Inquire& inquiry);
+  Result<Records::Pairs> transactions_of(uint64_t holder, size_t most) const;
+
   // poisons.cc: messages that keep returning.
   Status note_poison(const Queue& queue, const proto::Place& place, uint64_t returns);
   void forget_poison(uint64_t queue, const proto::Place& place);
