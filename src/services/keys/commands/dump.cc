@@ -3,7 +3,7 @@
 #include "services/keys/commands/table.h"
 #include "services/keys/rdb/rdb_output.h"
 #include "services/keys/rdb/rdb_reader.h"
-#include "services/keys/resp/large_bytes.h"
+#include "engine/base/large_bytes.h"
 
 namespace asterism::keys::dumps {
 

@@ -4,7 +4,7 @@
 #include "engine/base/work.h"
 #include "services/keys/commands/members.h"
 #include "services/keys/commands/table.h"
-#include "services/keys/resp/large_bytes.h"
+#include "engine/base/large_bytes.h"
 #include "services/keys/resp/number.h"
 
 namespace asterism::keys::hashes {

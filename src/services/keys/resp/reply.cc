@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <charconv>
 
-#include "services/keys/resp/large_bytes.h"
+#include "engine/base/large_bytes.h"
 
 namespace asterism::keys::resp {
 

@@ -4,7 +4,7 @@
 
 #include "engine/base/ascii.h"
 #include "services/keys/limits.h"
-#include "services/keys/resp/large_bytes.h"
+#include "engine/base/large_bytes.h"
 #include "services/keys/resp/number.h"
 #include "services/keys/resp/reply.h"
 

@@ -1,6 +1,6 @@
 #include "services/keys/store/key.h"
 
-#include "services/keys/resp/large_bytes.h"
+#include "engine/base/large_bytes.h"
 #include "services/keys/store/keyspace.h"
 #include "services/keys/store/layout.h"
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "engine/base/assert.h"
-#include "services/keys/resp/large_bytes.h"
+#include "engine/base/large_bytes.h"
 #include "services/keys/store/layout.h"
 
 namespace asterism::keys {

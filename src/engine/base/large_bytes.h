@@ -3,7 +3,7 @@
 
 #include "engine/base/bytes.h"
 
-namespace asterism::keys {
+namespace asterism {
 
 inline constexpr size_t slice_bytes = 1 << 20;
 
@@ -13,4 +13,4 @@ void append_in_slices(Bytes& out, BytesView bytes);
 void extend_in_slices(Bytes& out, size_t size);
 Bytes copy_in_slices(BytesView bytes);
 
-}  // namespace asterism::keys
+}  // namespace asterism

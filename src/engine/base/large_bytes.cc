@@ -1,8 +1,8 @@
-#include "services/keys/resp/large_bytes.h"
+#include "engine/base/large_bytes.h"
 
 #include "engine/base/work.h"
 
-namespace asterism::keys {
+namespace asterism {
 
 /// For what follows a large value in a reply, and would otherwise cause a copy of it.
 constexpr size_t spare_bytes = 4096;
@@ -40,4 +40,4 @@ Bytes copy_in_slices(BytesView bytes) {
   return copy;
 }
 
-}  // namespace asterism::keys
+}  // namespace asterism
