@@ -9,6 +9,7 @@ import json
 import os
 import pathlib
 import socket
+import struct
 from typing import Any, Callable
 
 import confluent_kafka  # type: ignore
@@ -224,6 +225,24 @@ def confirmed_fanout(target: Target) -> int:
     return count
 
 
+def amqp_transfers(target: Target) -> int:
+    """Transactions that receive one message and send two."""
+    host, port = target.host_and_port("amqp")
+    queues, count = [next(NAMES), next(NAMES)], target.scaled(1500)
+    with pika.BlockingConnection(pika.ConnectionParameters(host, port, heartbeat=0)) as connection:
+        channel = connection.channel()
+        for queue in queues:
+            channel.queue_declare(queue, durable=True)
+        channel.basic_publish("", queues[0], b"x" * 100)
+        channel.tx_select()
+        for method, _, body in itertools.islice(channel.consume(queues[0]), count):
+            for queue in queues:
+                channel.basic_publish("", queue, body)
+            channel.basic_ack(method.delivery_tag)
+            channel.tx_commit()
+    return count
+
+
 def amqp1_messages(target: Target) -> int:
     queue, count = next(NAMES), target.scaled(1000)
     connection = proton.utils.BlockingConnection(target.address("amqp"), timeout=PATIENCE_S)
@@ -248,6 +267,38 @@ def stomp_messages(target: Target) -> int:
                 assert received, "the connection has ended"
                 frames += received.count(0)
     return 100 * windows
+
+
+def openwire_messages(target: Target) -> int:
+    """Each text is sent, pulled and acknowledged."""
+    def named(kind: int, name: str, *numbers: int) -> bytes:
+        return struct.pack(f">?B?H{len(name)}s{len(numbers)}q", True, kind, True, len(name), name.encode(), *numbers)
+
+    queue, consumer, producer = named(100, next(NAMES)), named(122, "ID:c", 1, 1), named(123, "ID:c", 1, 1)
+    text = ("x" * 1000 + "\ud83d\ude00").encode(errors="surrogatepass")
+    content, count = struct.pack(">?II", True, len(text) + 4, len(text)) + text, target.scaled(1500)
+    connection_info, consumer_info, pull, dispatch, acknowledgement, text_message, response = 3, 5, 20, 21, 22, 28, 30
+    with socket.create_connection(target.host_and_port("openwire"), PATIENCE_S) as connection:
+        frames = connection.makefile("rb")
+
+        def read() -> bytes:
+            return frames.read(int.from_bytes(frames.read(4), "big"))
+
+        def call(kind: int, *fields: bytes, answer: int = response) -> None:
+            frame = struct.pack(">Bi?", kind, 1, answer == response) + b"".join(fields)
+            connection.sendall(struct.pack(">I", len(frame)) + frame)
+            assert read()[0] == answer
+
+        connection.sendall(struct.pack(">IB8si?", 14, 1, b"ActiveMQ", 12, False))
+        assert read() and read()  # the wire format and the broker
+        call(connection_info, named(120, "ID:c"), bytes(10))
+        call(consumer_info, consumer, bytes(1), queue, bytes(16))
+        for number in range(count):
+            message_id = bytes([1, 110, 0]) + producer + struct.pack(">2q", number, 0)
+            call(text_message, producer, queue, bytes(2), message_id, bytes(27), content, bytes(4))
+            call(pull, consumer, bytes(9), answer=dispatch)
+            call(acknowledgement, bytes(2), consumer, bytes([2, 0]), message_id, struct.pack(">i?", 1, False))
+    return count
 
 
 def request(connection: http.client.HTTPConnection, method: str, path: str, body: str = "", **headers: str) -> bytes:
@@ -429,6 +480,8 @@ LOADS: dict[str, Load] = {
     "produce": produce_and_consume,
     "amqp": amqp_messages,
     "fanout": confirmed_fanout,
+    "amqp-transfers": amqp_transfers,
+    "openwire": openwire_messages,
     "amqp1": amqp1_messages,
     "stomp": stomp_messages,
     "sqs": sqs_messages,
