@@ -87,7 +87,10 @@ python_test(log.old_segments 240 log tests/log/test_old_segments.py)
 python_test(log.resources 90 log tests/log/test_resources.py -m "not long")
 python_test(queues.clients 200 queues tests/queues --ignore tests/queues/test_queue_faults.py
             --ignore tests/queues/test_amqp.py --ignore tests/queues/test_local_queues.py
-            --ignore tests/queues/test_openwire.py --ignore tests/queues/test_transfers.py)
+            --ignore tests/queues/test_openwire.py --ignore tests/queues/test_transfers.py
+            --ignore tests/queues/test_large_messages.py)
+python_test(queues.large 150 queues tests/queues/test_large_messages.py)
+set_tests_properties(queues.large PROPERTIES RUN_SERIAL ON)
 python_test(queues.transfers 150 queues tests/queues/test_transfers.py)
 python_test(queues.faults 200 queues tests/queues/test_queue_faults.py -m "not long" -k "not written_twice")
 # A queue that fills slowly has its messages written once more.

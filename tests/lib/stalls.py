@@ -27,10 +27,10 @@ def elections(cluster):
 
 
 @contextlib.contextmanager
-def watched_cluster(data):
+def watched_cluster(data, **options):
     """Three nodes, each with a ZooKeeper client that reads all the time. It fails on a long hold, an election, a node
     that is taken for down, and a client that loses its connection."""
-    with Cluster(data) as cluster:
+    with Cluster(data, **options) as cluster:
         states, waits, stopping = [], [0.0], threading.Event()
         nodes = range(len(cluster.nodes))
 

@@ -41,7 +41,7 @@ def test_properties_and_bodies_arrive_unchanged(here, there):
         here.basic_publish("", "bücher ☕", body, sent)
         method, properties, got = there.basic_get("bücher ☕", auto_ack=True)
         assert (vars(properties), got, method.routing_key) == (vars(sent), body, "bücher ☕")
-    assert refusal(here, lambda channel: channel.basic_publish("", "bücher ☕", b"x" * ((15 << 20) + 1)))[0] == 406
+    assert refusal(here, lambda channel: channel.basic_publish("", "bücher ☕", b"x" * ((128 << 20) + 1)))[0] == 406
 
 
 def test_prefetch_shares_the_work_and_a_closed_channel_gives_its_part_back(cluster, here, there):

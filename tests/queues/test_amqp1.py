@@ -220,8 +220,8 @@ def test_refusals(cluster, connect):
     with pytest.raises(SendException) as refused:
         send(connection, "full", "x")
     assert refused.value.state == Delivery.REJECTED
-    with pytest.raises(LinkDetached, match="at most 15 MiB"):
-        send(connection, "large", bytes(16 << 20))
+    with pytest.raises(LinkDetached, match="at most 128 MiB"):
+        send(connection, "large", bytes(129 << 20))
     receiver = connect().create_receiver("doomed")
     with pytest.raises(Timeout):
         receiver.receive(0.1)

@@ -95,7 +95,7 @@ def test_messages_are_pulled_acknowledged_and_given_up(cluster):
     sender, receiver = Client(cluster, 0), Client(cluster, 2)
     for number, body in [(1, b"good"), (1, b"repeated after a failover"), (2, b"poison")]:
         assert sender.send("work", number, body) is None
-    assert b"at most 16 MiB" in sender.send("work", 3, bytes(17 << 20))
+    assert b"at most 129 MiB" in sender.send("work", 3, bytes(130 << 20))
     assert b"not supported" in sender.call(99)
     assert receiver.consume("work") is None
     assert b"good" in receiver.pull() and b"poison" in receiver.pull()

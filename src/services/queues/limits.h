@@ -15,7 +15,7 @@ inline constexpr FeatureLevel protocols_feature_level = 14;
 inline constexpr FeatureLevel waiting_copies_feature_level = 18, packs_feature_level = 18;
 inline constexpr FeatureLevel recalls_feature_level = 18, policies_feature_level = 18, poisons_feature_level = 18,
                               plugin_exchanges_feature_level = 18, clients_feature_level = 18;
-inline constexpr FeatureLevel atomic_commits_feature_level = 18;
+inline constexpr FeatureLevel atomic_commits_feature_level = 18, large_bodies_feature_level = 18;
 /// OpenWire, and the envelopes of its messages.
 inline constexpr FeatureLevel openwire_feature_level = 18;
 
@@ -46,6 +46,8 @@ inline constexpr size_t topology_bytes_max = 24 << 20, definition_weight = 200;
 /// A compiled regular expression counts so much towards topology_bytes_max.
 inline constexpr size_t pattern_weight = 4 << 10;
 inline constexpr size_t vhost_policies_max = 256;
+/// With its properties such a body fits into one command of a group. A longer one is **large**, and lies in pieces.
+inline constexpr size_t inline_body_bytes_max = 15 << 20, body_piece_bytes = 1 << 20;
 
 /// Unacknowledged messages of a consumer that has named no prefetch; of one that has.
 inline constexpr uint32_t window_max = 5000, prefetch_max = 65'535;
@@ -53,8 +55,7 @@ inline constexpr uint32_t window_max = 5000, prefetch_max = 65'535;
 inline constexpr size_t published_at_once_max = 1000;
 inline constexpr size_t name_bytes_max = 255;
 inline constexpr size_t arguments_bytes_max = 16 << 10;
-/// With its properties a message fits into one command of a group.
-inline constexpr size_t body_bytes_max = 15 << 20;
+inline constexpr size_t body_bytes_max = 128 << 20;
 inline constexpr size_t properties_bytes_max = (128 << 10) - 32;
 
 /// After this time without an outcome a client is disconnected, so that it tries another node.

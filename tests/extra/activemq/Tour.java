@@ -308,7 +308,7 @@ public final class Tour {
     var producer = out.createProducer(queue);
     producer.send(out.createTextMessage("low"), DeliveryMode.PERSISTENT, 1, 0);
     producer.send(out.createTextMessage("high"), DeliveryMode.PERSISTENT, 9, 0);
-    refused("at most 16 MiB", () -> producer.send(out.createTextMessage("x".repeat(17 << 20))));
+    refused("at most 129 MiB", () -> producer.send(out.createTextMessage("x".repeat(130 << 20))));
     var repeated = out.createMessage();
     repeated.setIntProperty("AMQ_SCHEDULED_REPEAT", 2);
     refused("AMQ_SCHEDULED_REPEAT", () -> producer.send(repeated));

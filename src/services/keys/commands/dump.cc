@@ -1,9 +1,9 @@
 // DUMP and RESTORE, whose payloads are those of Redis.
+#include "engine/base/large_bytes.h"
 #include "services/keys/commands/rdb_value.h"
 #include "services/keys/commands/table.h"
 #include "services/keys/rdb/rdb_output.h"
 #include "services/keys/rdb/rdb_reader.h"
-#include "engine/base/large_bytes.h"
 
 namespace asterism::keys::dumps {
 

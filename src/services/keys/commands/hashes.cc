@@ -1,10 +1,10 @@
 // The commands of hashes. A field's entry has its number in the order of insertion as a varint, and its value.
 #include "services/keys/commands/hashes.h"
 
+#include "engine/base/large_bytes.h"
 #include "engine/base/work.h"
 #include "services/keys/commands/members.h"
 #include "services/keys/commands/table.h"
-#include "engine/base/large_bytes.h"
 #include "services/keys/resp/number.h"
 
 namespace asterism::keys::hashes {

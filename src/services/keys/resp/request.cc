@@ -3,8 +3,8 @@
 #include <array>
 
 #include "engine/base/ascii.h"
-#include "services/keys/limits.h"
 #include "engine/base/large_bytes.h"
+#include "services/keys/limits.h"
 #include "services/keys/resp/number.h"
 #include "services/keys/resp/reply.h"
 

@@ -34,18 +34,36 @@ Result<Settle::Kind> settlement_in(JsonMembers& members) {
               "or reject_requeue_false");
 }
 
-Result<Publication> moved_to(const Bytes& queue, const proto::Delivery& delivery) {
-  TRY(Message message, Message::decode(delivery.message()));
+Task<Status> move_one(Session& session, const Holder& holder, const proto::Delivery& delivery, const Bytes& queue,
+                      std::shared_ptr<Receipt> receipt) {
+  CO_TRY(Message message, Message::decode(delivery.message()));
+  CO_TRY(const Buffer large_body, co_await session.large_bodies().read(holder.group(), delivery.message()));
   message.was_delivered = delivery.redelivered();
   message.prepare_move();
-  return Publication{.routing_keys = {queue}, .message = message.encode()};
+  const Publication publication{.routing_keys = {queue}, .message = message.encode(), .large_body = large_body};
+  co_return co_await session.publish(publication, std::move(receipt));
+}
+
+Task<Result<json::array>> messages_json(Session& session, const Session::Got& got, PayloadForm form) {
+  json::array messages;
+  for (const proto::Delivery& each : got.deliveries) {
+    if (each.is_large() && form.bytes_max > inline_body_bytes_max)
+      co_return fail(ErrorCode::too_large,
+                     "a message has more than {} MiB: receive it by AMQP, or give the API 'truncate'",
+                     inline_body_bytes_max >> 20);
+    CO_TRY(const Buffer large_body, co_await session.large_bodies().read(got.holder->group(), each.message()));
+    CO_TRY(json::object message, delivery_json(each, form, large_body));
+    message["message_count"] = got.ready + got.deliveries.size() - messages.size() - 1;
+    messages.push_back(std::move(message));
+  }
+  co_return messages;
 }
 
 /// A queue that drops its head would lose messages to a move. After one that does not fit, none does.
 bool count_if_room(proto::QueueInfo& target, const proto::Delivery& delivery) {
   proto::QueueState& state = *target.mutable_state();
   state.set_ready(state.ready() + 1);
-  state.set_ready_bytes(state.ready_bytes() + Message::decode(delivery.message())->body.size());
+  state.set_ready_bytes(state.ready_bytes() + Message::decode(delivery.message())->body_bytes());
   return !exceeds_length(target.definition().policy(), state, 0, 0);
 }
 
@@ -298,14 +316,10 @@ Task<Result<json::array>> Admin::get(Bytes vhost, Bytes queue, const json::objec
   CO_TRY_STATUS(members.status);
   Session session = session_in(vhost);
   CO_TRY(const Session::Got got, co_await session.get(queue, static_cast<uint32_t>(count)));
-  for (const proto::Delivery& each : got.deliveries) session.sender().settle(*got.holder, each.number(), settlement);
+  Result<json::array> messages = co_await messages_json(session, got, form);
+  for (const proto::Delivery& each : got.deliveries)
+    session.sender().settle(*got.holder, each.number(), messages ? settlement : Settle::GIVE_BACK);
   CO_TRY_STATUS(co_await session.sender().drain());
-  json::array messages;
-  for (const proto::Delivery& each : got.deliveries) {
-    CO_TRY(json::object message, delivery_json(each, form));
-    message["message_count"] = got.ready + got.deliveries.size() - messages.size() - 1;
-    messages.push_back(std::move(message));
-  }
   co_return messages;
 }
 
@@ -320,9 +334,7 @@ Task<Result<uint64_t>> Admin::move(Bytes vhost, Bytes from, Bytes to, uint64_t m
   std::vector<std::shared_ptr<Receipt>> receipts;
   for (const proto::Delivery& each : got.deliveries) {
     receipts.push_back(std::make_shared<Receipt>());
-    const Result<Publication> publication = moved_to(to, each);
-    if (sent && !publication) sent = fail(publication.error());
-    if (sent && count_if_room(target, each)) sent = co_await session.publish(*publication, receipts.back());
+    if (sent && count_if_room(target, each)) sent = co_await move_one(session, *got.holder, each, to, receipts.back());
   }
   (void)co_await session.sender().drain();
   uint64_t moved = 0;

@@ -72,11 +72,37 @@ class LeftMessages {
   }
 
  private:
-  static uint64_t hash_of(const Message& message) { return xxh3(message.body, xxh3(message.properties)); }
+  static uint64_t hash_of(const Message& message) {
+    return xxh3(message.body, xxh3(message.properties, message.large_body_bytes));
+  }
 
   std::vector<uint64_t> hashes_;
   std::vector<bool> taken_;
 };
+
+/// The pieces of a large body follow their message.
+Task<Status> save_message(Broker& broker, uint32_t group, BytesView message, BackupWriter& out) {
+  LargeBodyReader reader(broker);
+  const Result<Buffer> large_body = co_await reader.read(group, message);
+  if (!large_body && large_body.error().code == ErrorCode::not_found) co_return Status();  // it was consumed meanwhile
+  CO_TRY_STATUS(large_body);
+  CO_TRY_STATUS(co_await out.add({}, message));
+  for (size_t saved = 0; saved < large_body->size(); saved += body_piece_bytes)
+    CO_TRY_STATUS(co_await out.add({}, large_body->view().substr(saved, body_piece_bytes)));
+  co_return Status();
+}
+
+Task<Result<Bytes>> saved_large_body(const Message& message, BackupReader& in) {
+  Bytes body;
+  body.reserve(message.large_body_bytes);
+  while (body.size() < message.large_body_bytes) {
+    CO_TRY(const std::optional<Bytes> piece, co_await in.next_content());
+    if (!piece || body.size() + piece->size() > message.large_body_bytes)
+      co_return fail(ErrorCode::corrupt, "the backup lacks the body of a large message");
+    body += *piece;
+  }
+  co_return body;
+}
 
 }  // namespace
 
@@ -125,10 +151,11 @@ Task<Status> QueueBackup::save_queue(proto::Definition definition, BackupWriter&
   const proto::QueueName name = definition.queue();
   definition.mutable_queue()->clear_id();
   CO_TRY_STATUS(co_await out.add(item_of(name), definition.SerializeAsString()));
-  CO_TRY_STATUS(co_await browse(name, [&](BytesView message) { return out.add({}, message); }));
+  const uint32_t group = broker_.groups.group_of(name);
+  CO_TRY_STATUS(co_await browse(name, [&](BytesView message) { return save_message(broker_, group, message, out); }));
   if (!has_dead_letters(definition.policy())) co_return Status();
   // A dead letter in the group's outbox is in neither queue.
-  co_return co_await broker_.groups.await_dead_letters(broker_.groups.group_of(name));
+  co_return co_await broker_.groups.await_dead_letters(group);
 }
 
 /// The messages that have arrived before it began, so that it ends while publishers go on.
@@ -232,13 +259,19 @@ Task<Status> QueueBackup::restore_queue(proto::Definition definition, const Rest
     if (!content) break;
     CO_TRY(Message message, Message::decode(*content));
     CO_TRY_STATUS(Properties::decode(message.properties));
+    CO_TRY(const Bytes large_body, co_await saved_large_body(message, in));
     ++saved;
     if (left.take(message)) continue;
     message.was_delivered = true;
     message.prepare_move();
     if (message.is_of_version_2()) CO_TRY_STATUS(co_await broker_.check_protocols_level());
     if (session.sender().is_full()) CO_TRY_STATUS(co_await session.sender().make_room());
-    session.sender().enqueue(name, message.encode(), receipt, /*is_admitted=*/rests);
+    if (message.is_large()) {
+      CO_TRY_STATUS(broker_.check_large_bodies_level());
+      CO_TRY_STATUS(co_await session.sender().enqueue_large(name, message.encode(), large_body, receipt, rests));
+    } else {
+      session.sender().enqueue(name, message.encode(), receipt, /*is_admitted=*/rests);
+    }
   }
   CO_TRY_STATUS(co_await session.sender().drain());
   if (rests) co_return co_await compare_count(name, saved, in);

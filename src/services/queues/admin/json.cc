@@ -167,8 +167,9 @@ json::object binding_json(BytesView vhost, const proto::Binding& binding) {
   return object;
 }
 
-Result<json::object> delivery_json(const proto::Delivery& delivery, PayloadForm form) {
-  TRY(const Message message, Message::decode(delivery.message()));
+Result<json::object> delivery_json(const proto::Delivery& delivery, PayloadForm form, BytesView large_body) {
+  TRY(Message message, Message::decode(delivery.message()));
+  if (message.is_large()) message.body = cut_utf8(large_body, form.bytes_max);
   TRY(const Properties properties, Properties::decode(message.properties));
   const bool is_text = !form.is_base64 && is_utf8(message.body);
   json::object object;
@@ -176,7 +177,7 @@ Result<json::object> delivery_json(const proto::Delivery& delivery, PayloadForm 
   object["routing_key"] = to_utf8(message.routing_key);
   object["redelivered"] = delivery.redelivered();
   object["properties"] = properties_json(properties);
-  object["payload_bytes"] = message.body.size();
+  object["payload_bytes"] = message.body_bytes();
   object["payload_encoding"] = is_text ? "string" : "base64";
   object["payload"] =
       is_text ? Bytes(cut_utf8(message.body, form.bytes_max)) : to_base64(message.body.substr(0, form.bytes_max));

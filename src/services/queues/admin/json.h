@@ -28,7 +28,7 @@ struct PayloadForm {
   size_t bytes_max = SIZE_MAX;
 };
 /// Errors: corrupt.
-Result<json::object> delivery_json(const proto::Delivery& delivery, PayloadForm form);
+Result<json::object> delivery_json(const proto::Delivery& delivery, PayloadForm form, BytesView large_body = {});
 
 /// Reads the members of a request. A missing or null member gives the default. The first error stays in `status`.
 class JsonMembers {

@@ -142,12 +142,18 @@ Task<Verdict> Consumers::get(Bytes queue, bool no_ack) {
     link_.send(channel_, {.id = MethodId::basic_get_empty});
     co_return Verdict();
   }
+  const proto::Delivery& delivery = got.deliveries.front();
+  const Result<Buffer> large_body = co_await link_.session.large_bodies().read(got.holder->group(), delivery.message());
+  if (!large_body) link_.session.sender().settle(*got.holder, delivery.number(), Settle::GIVE_BACK);
+  CO_TRY_STATUS(large_body);
   CO_TRY_STATUS(
-      send({.id = MethodId::basic_get_ok, .message_count = got.ready}, got.deliveries.front(), *got.holder, no_ack));
+      send({.id = MethodId::basic_get_ok, .message_count = got.ready}, delivery, *large_body, *got.holder, no_ack));
+  if (delivery.is_large()) link_.deliverable.wake_all();  // which ends the reader's turn once the body is sent
   co_return Verdict();
 }
 
-Status Consumers::send(Method method, const proto::Delivery& delivery, Holder& holder, bool no_ack) {
+Status Consumers::send(Method method, const proto::Delivery& delivery, const Buffer& large_body, Holder& holder,
+                       bool no_ack) {
   method.delivery_tag = ++last_tag_;
   method.redelivered = delivery.redelivered();
   if (no_ack && !link_.is_closing && !link_.pipeline.closed()) {
@@ -168,7 +174,7 @@ Status Consumers::send(Method method, const proto::Delivery& delivery, Holder& h
     properties.headers->set("x-delivery-count", Field::of_integer(static_cast<int64_t>(delivery.failures())));
     message.properties = with_count = properties.encode();
   }
-  link_.send(channel_, method, message);
+  link_.send(channel_, method, message, large_body);
   return {};
 }
 
@@ -231,8 +237,8 @@ Task<Status> Consumers::deliver() {
       CO_TRY_STATUS(co_await inbox_.read_messages());
     } else {
       CO_TRY(const Inbox::Waiting next, inbox_.pop());
-      CO_TRY_STATUS(send({.id = MethodId::basic_deliver, .consumer_tag = consumer.tag}, next.delivery, *consumer.holder,
-                         consumer.no_ack));
+      CO_TRY_STATUS(send({.id = MethodId::basic_deliver, .consumer_tag = consumer.tag}, next.delivery, next.large_body,
+                         *consumer.holder, consumer.no_ack));
     }
   }
   if (must_plan_recall()) plan_recall();

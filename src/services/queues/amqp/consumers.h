@@ -63,7 +63,7 @@ class Consumers {
   void recall();
   void end_head_start();
   Verdict consume_replies(const Bytes& tag, const Method& method);
-  Status send(Method method, const proto::Delivery& delivery, Holder& holder, bool no_ack);
+  Status send(Method method, const proto::Delivery& delivery, const Buffer& large_body, Holder& holder, bool no_ack);
 
   Link& link_;
   const uint16_t channel_;

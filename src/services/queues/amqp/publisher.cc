@@ -49,6 +49,8 @@ std::expected<bool, Refusal> Publisher::add_content(const Frame& frame) {
   } else if (message.body.size() + frame.payload.size() > *message.body_bytes) {
     return refuse(ReplyCode::frame_error, "a body is longer than its header says");
   } else {
+    // Growing by doubling would copy up to 64 MiB at once.
+    if (message.body.size() >= body_piece_bytes) message.body.reserve(*message.body_bytes);
     message.body += frame.payload;
     TRY_STATUS(count_unsent(frame.payload.size()));
   }
@@ -72,10 +74,14 @@ Task<Verdict> Publisher::send(const Bytes& reply_address) {
                                              .properties = message.properties,
                                              .body = message.body},
                                             std::move(properties)));
+  if (!whole.publication.large_body.empty()) {
+    whole.publication.kept_body = std::exchange(message.body, {});
+    whole.publication.large_body = whole.publication.kept_body;
+  }
   Bytes().swap(message.body);
   if (mode_ != Mode::transactions) co_return co_await publish(std::move(whole));
   CO_TRY_STATUS(co_await link_.session.check_publish(whole.publication));
-  CO_TRY_STATUS(count_unsent(whole.publication.message.size() + Link::publication_weight));
+  CO_TRY_STATUS(count_unsent(whole.publication.size() + Link::publication_weight));
   transaction_.push_back(std::move(whole.publication));
   is_mandatory_.push_back(whole.mandatory);
   co_return Verdict();
@@ -119,7 +125,8 @@ void Publisher::roll_back() {
 void Publisher::send_return(const Publication& publication) {
   constexpr auto no_route = static_cast<uint64_t>(ReplyCode::no_route);
   const Method method{.id = MethodId::basic_return, .reply_text = "NO_ROUTE", .reply_code = no_route};
-  if (const Result<Message> message = Message::decode(publication.message)) link_.send(channel_, method, *message);
+  if (const Result<Message> message = Message::decode(publication.message))
+    link_.send(channel_, method, *message, publication.kept_body);
 }
 
 void Publisher::answer() {

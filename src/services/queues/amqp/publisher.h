@@ -45,11 +45,11 @@ class Publisher {
   };
   struct Sent {
     std::shared_ptr<Receipt> receipt;
-    uint64_t tag = 0;        // 0 without confirms
+    uint64_t tag = 0;                        // 0 without confirms
     std::unique_ptr<Publication> to_return;  // null unless it is mandatory
     Instant began;
 
-    size_t weight() const { return (to_return ? to_return->message.size() : 0) + Link::publication_weight; }
+    size_t weight() const { return (to_return ? to_return->size() : 0) + Link::publication_weight; }
   };
 
   Verdict count_unsent(size_t bytes);

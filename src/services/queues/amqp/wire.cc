@@ -174,10 +174,17 @@ Result<std::optional<Frame>> Frame::decode(BytesView bytes, size_t bytes_max) {
   return frame;
 }
 
-void Frame::append_to(Bytes& out) const {
+void Frame::append_head(Bytes& out) const {
   const size_t begin = begin_frame(out, type, channel);
+  store_big_endian(&out[begin - sizeof(uint32_t)], static_cast<uint32_t>(payload.size()));
+}
+
+void Frame::append_end(Bytes& out) { ByteWriter(out).u8(frame_end); }
+
+void Frame::append_to(Bytes& out) const {
+  append_head(out);
   out += payload;
-  end_frame(out, begin);
+  append_end(out);
 }
 
 Result<Method> Method::decode(BytesView payload) {
@@ -238,15 +245,19 @@ Result<ContentHeader> ContentHeader::decode(BytesView payload) {
   return header;
 }
 
-void append_content(Bytes& out, uint16_t channel, BytesView properties, BytesView body, size_t frame_max) {
-  ASSERT(frame_max >= frame_bytes_least);
+void append_content_header(Bytes& out, uint16_t channel, const ContentHeader& header) {
   const size_t begin = begin_frame(out, FrameType::header, channel);
   ByteWriter writer(out);
   writer.u16_be(basic_class);
   writer.u16_be(0);
-  writer.u64_be(body.size());
-  writer.raw(properties);
+  writer.u64_be(header.body_bytes);
+  writer.raw(header.properties);
   end_frame(out, begin);
+}
+
+void append_content(Bytes& out, uint16_t channel, BytesView properties, BytesView body, size_t frame_max) {
+  ASSERT(frame_max >= frame_bytes_least);
+  append_content_header(out, channel, {.body_bytes = body.size(), .properties = properties});
   for (size_t sent = 0; sent < body.size(); sent += frame_max - Frame::overhead)
     Frame{.type = FrameType::body, .channel = channel, .payload = body.substr(sent, frame_max - Frame::overhead)}
         .append_to(out);

@@ -25,6 +25,9 @@ struct Frame {
   static Result<std::optional<Frame>> decode(BytesView bytes, size_t bytes_max);
   size_t size() const { return overhead + payload.size(); }
   void append_to(Bytes& out) const;
+  /// What stands before and behind the payload.
+  void append_head(Bytes& out) const;
+  static void append_end(Bytes& out);
 };
 
 /// The class in the upper 16 bits, the method in the lower.
@@ -121,6 +124,7 @@ struct ContentHeader {
   static Result<ContentHeader> decode(BytesView payload);
 };
 
+void append_content_header(Bytes& out, uint16_t channel, const ContentHeader& header);
 /// The header frame and the body frames.
 void append_content(Bytes& out, uint16_t channel, BytesView properties, BytesView body, size_t frame_max);
 

@@ -277,7 +277,7 @@ Task<void> Channel::end(bool is_orderly) {
 }
 
 bool Channel::has_work() const {
-  if (!sending_.transfer.empty()) return false;
+  if (!sending_.transfer.empty()) return peers_window_ > 0;
   return std::ranges::any_of(links_, [this](const auto& each) { return can_serve(each.second); });
 }
 
@@ -286,6 +286,10 @@ bool Channel::can_serve(const Link& link) const {
 }
 
 Task<Status> Channel::deliver() {
+  if (!sending_.transfer.empty()) {
+    send_frames();
+    co_return Status();
+  }
   const auto can = [this](const auto& each) { return can_serve(each.second); };
   auto found = std::find_if(links_.upper_bound(last_served_), links_.end(), can);
   if (found == links_.end()) found = std::ranges::find_if(links_, can);
@@ -319,16 +323,29 @@ void Channel::send_delivery(uint32_t handle, const OutgoingLink& link, OutgoingL
   sending_ = {.handle = handle,
               .transfer = {make::uint(handle), make::uint(id), make::binary(tag), make::uint(0),
                            make::flag(link.sends_settled), make::null()},
-              .sections = std::move(next.sections)};
+              .sections = std::move(next.sections),
+              .rest = std::move(next.rest)};
   send_frames();
+}
+
+/// Once `sections` are sent, they become the next bytes of `rest`.
+void Channel::Sending::refill() {
+  while (sent == sections.size() && !rest.empty()) {
+    sections = rest.back().view().substr(0, ClientLink::backlog_bytes_wanted);
+    sent = 0;
+    rest.back() = rest.back().slice(sections.size());
+    if (rest.back().empty()) rest.pop_back();
+  }
 }
 
 void Channel::send_frames() {
   constexpr size_t transfer_bytes_max = 64;
   for (; !sending_.transfer.empty() && peers_window_ > 0; --peers_window_, ++next_outgoing_) {
+    if (!sending_.rest.empty() && !peer_.takes_deliveries()) return;  // deliver() goes on
+    sending_.refill();
     const BytesView part = BytesView(sending_.sections).substr(sending_.sent, peer_.frame_max - transfer_bytes_max);
     sending_.sent += part.size();
-    const bool has_more = sending_.sent < sending_.sections.size();
+    const bool has_more = sending_.sent < sending_.sections.size() || size_of(sending_.rest) > 0;
     sending_.transfer.back() = make::flag(has_more);
     peer_.send(number_, make::list(Type::transfer, sending_.transfer), part);
     if (!has_more) sending_ = {};

@@ -42,12 +42,15 @@ class Channel {
     Unacknowledged delivery{};
     uint32_t handle = 0;
   };
-  /// The delivery whose frames wait for the peer's window.
+  /// The delivery whose frames wait for the peer's window, or for room in the output.
   struct Sending {
     uint32_t handle = 0;
     std::vector<Bytes> transfer{};  // empty: there is none
     Bytes sections{};
+    Buffers rest{};  // see OutgoingLink::Next
     size_t sent = 0;
+
+    void refill();
   };
   struct Sent {
     IncomingLink::Taken taken;

@@ -1,5 +1,6 @@
 #include "services/queues/amqp1/incoming_link.h"
 
+#include "engine/base/work.h"
 #include "services/queues/amqp1/sections.h"
 
 namespace asterism::queues::amqp1 {
@@ -53,6 +54,8 @@ Result<std::optional<BytesView>> IncomingLink::add(const Items& transfer, BytesV
   if (!is_arriving_ && partial_.empty()) return payload;
   if (partial_.size() + payload.size() > message_bytes_max)
     return fail(ErrorCode::too_large, "a message has at most {} MiB", body_bytes_max >> 20);
+  // Growing by doubling would copy up to 128 MiB at once.
+  if (partial_.size() >= much_memory_bytes) partial_.reserve(message_bytes_max);
   partial_ += payload;
   TRY_STATUS(peer_.count_unsent(payload.size()));
   return is_arriving_ ? std::nullopt : std::optional<BytesView>(partial_);
@@ -60,13 +63,16 @@ Result<std::optional<BytesView>> IncomingLink::add(const Items& transfer, BytesV
 
 Task<IncomingLink::Taken> IncomingLink::take(BytesView payload) {
   Taken taken{.id = id_, .is_settled = is_settled_};
+  // A transaction counts the message anew.
+  const Bytes joined = std::exchange(partial_, {});
+  peer_.uncount_unsent(joined.size());
+  if (!joined.empty()) payload = joined;
   if (is_coordinator_) {
     taken.state = co_await coordinate(payload, taken);
   } else if (const Status published = co_await publish(payload, taken); !published) {
     taken.receipt.reset();
     taken.state = fail(published.error());
   }
-  peer_.uncount_unsent(std::exchange(partial_, {}).size());
   co_return taken;
 }
 

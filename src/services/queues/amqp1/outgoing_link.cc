@@ -92,8 +92,8 @@ Task<Result<Bytes>> OutgoingLink::attach(const Items& attach) {
   if (source.is_queue()) {
     queue_ = source.key;
     if (fields[distribution_mode].bytes() == "copy")
-      CO_TRY_STATUS(
-          co_await browser_.emplace(peer_.broker.groups).open(queue_name(peer_.session.vhost(), queue_), selector));
+      CO_TRY_STATUS(co_await browser_.emplace(peer_.broker.groups, peer_.session.large_bodies())
+                        .open(queue_name(peer_.session.vhost(), queue_), selector));
     else
       CO_TRY_STATUS(co_await consume(selector, false));
     co_return make::list(Type::source, answer);
@@ -180,12 +180,13 @@ bool OutgoingLink::has_work() const {
 Task<Result<std::optional<OutgoingLink::Next>>> OutgoingLink::next() {
   Next next;
   if (browser_) {
-    const std::optional<Bytes> message = browser_->take();
-    if (!message) {
+    const std::optional<Browser::Found> found = browser_->take();
+    if (!found) {
       CO_TRY_STATUS(co_await browser_->read_more());
       co_return std::nullopt;
     }
-    CO_TRY(next.sections, sections_of(*message, 0, false));
+    CO_TRY(next.sections, sections_of(found->message, 0, false));
+    if (!found->large_body.empty()) next.rest = {Bytes(footer_of(found->message)), found->large_body};
   } else if (inbox_.front()->delivery.cancels()) {
     co_return fail(ErrorCode::not_found, "the queue '{}' is deleted", queue_);
   } else if (inbox_.lacks_message()) {
@@ -196,6 +197,7 @@ Task<Result<std::optional<OutgoingLink::Next>>> OutgoingLink::next() {
     next.delivery = {.holder = consumer_->holder, .number = first.delivery.number()};
     CO_TRY(next.sections,
            sections_of(first.delivery.message(), first.delivery.failures(), first.delivery.redelivered()));
+    if (!first.large_body.empty()) next.rest = {Bytes(footer_of(first.delivery.message())), first.large_body};
     ++sent_;
   }
   --credit;

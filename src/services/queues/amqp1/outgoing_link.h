@@ -13,6 +13,7 @@ class OutgoingLink {
 
   struct Next {
     Bytes sections{};
+    Buffers rest{};                            // of a large message: its footer and its body, the next one last
     std::optional<Unacknowledged> delivery{};  // none for a browser
   };
 

@@ -3,10 +3,13 @@
 #include <set>
 
 #include "engine/base/utf8.h"
+#include "services/queues/limits.h"
 
 namespace asterism::queues::amqp1 {
 
 namespace {
+
+constexpr size_t sections_max = 4'000'000;
 
 /// The envelope is the letter, one of these, the sections before the body with their size, and the footer.
 enum class BodyForm : char { data = 'd', string = 's', null = 'n', sections = 'r' };
@@ -174,12 +177,17 @@ Result<Arrived> Arrived::decode(BytesView payload, WallTime now) {
   BytesView footer;
   Value first_body;
   Type latest = Type::none;
+  size_t sections = 0;
   for (ByteReader in(payload); !in.at_end();) {
     const Value section = Value::read(in);
     const bool is_body = section.type >= Type::data && section.type <= Type::amqp_value;
     if (section.type < Type::header || section.type > Type::footer || section.type < latest ||
         (section.type == latest && !is_body))
       return fail(ErrorCode::corrupt, "a message has a malformed section, or its sections are out of order");
+    if (++sections > sections_max) return fail(ErrorCode::too_large, "a message has at most {} sections", sections_max);
+    if (!is_body && section.encoded.size() > inline_body_bytes_max + properties_bytes_max)
+      return fail(ErrorCode::too_large, "only the body of a message can have more than {} MiB",
+                  inline_body_bytes_max >> 20);
     latest = section.type;
     if (section.type == Type::header) read_header(section.items(), arrived);
     if (section.type == Type::message_annotations) read_annotations(section, now, arrived);
@@ -221,12 +229,28 @@ Result<Bytes> sections_of(BytesView stored, uint64_t failures, bool redelivered)
   const bool has_died = properties.headers && properties.headers->find("x-death") != nullptr;
   sections.reserve(before.size() + message.body.size() + 256);
   sections += has_died ? as_dead_letter(before, *properties.headers) : before;
+  if (message.is_large()) {
+    if (form == BodyForm::sections) return sections;
+    constexpr BytesView binary32 = "\xb0", string32 = "\xb1";
+    sections +=
+        form == BodyForm::data ? make::described(Type::data, binary32) : make::described(Type::amqp_value, string32);
+    ByteWriter(sections).u32_be(static_cast<uint32_t>(message.large_body_bytes));
+    return sections;
+  }
   if (form == BodyForm::data) sections += make::described(Type::data, "") + make::binary(message.body);
   if (form == BodyForm::string) sections += make::described(Type::amqp_value, "") + make::string(message.body);
   if (form == BodyForm::null) sections += make::described(Type::amqp_value, make::null());
   if (form == BodyForm::sections) sections += message.body;
   if (is_own) sections += envelope.rest();
   return sections;
+}
+
+BytesView footer_of(BytesView stored) {
+  ByteReader envelope(Message::decode(stored).value_or(Message()).envelope);
+  if (envelope.u8() != Message::amqp_1_envelope) return {};
+  envelope.u8();     // the BodyForm
+  envelope.sized();  // the sections before the body
+  return envelope.rest();
 }
 
 }  // namespace asterism::queues::amqp1

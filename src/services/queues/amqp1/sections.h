@@ -18,11 +18,13 @@ struct Arrived {
   std::optional<bool> is_to_topic{};
   bool replies_to_topic = false;
 
-  /// Errors: corrupt.
+  /// Errors: corrupt, too_large.
   static Result<Arrived> decode(BytesView payload, WallTime now);
 };
 
-/// `failures`: the header's delivery-count. Errors: corrupt.
+/// `failures`: the header's delivery-count. For a large message they end before the body, and footer_of() follows that.
+/// Errors: corrupt.
 Result<Bytes> sections_of(BytesView stored, uint64_t failures, bool redelivered);
+BytesView footer_of(BytesView stored);
 
 }  // namespace asterism::queues::amqp1

@@ -200,6 +200,9 @@ Bytes encode_with_envelope(Message message, BytesView message_id, const proto::S
 
 Result<Opened> Opened::from(BytesView stored) {
   TRY(const Message message, Message::decode(stored));
+  if (message.is_large())
+    return fail(ErrorCode::too_large, "a message of {} bytes is too large for SQS: receive it by AMQP",
+                message.body_bytes());
   TRY(const Properties properties, Properties::decode(message.properties));
   Opened opened{.body = Bytes(message.body)};
   if (properties.headers) opened.died_in = properties.headers->text("x-last-death-queue");

@@ -142,6 +142,7 @@ class MoveTask {
 
   Checked<void> send(const proto::Leased& leased, const std::shared_ptr<Receipt>& receipt) {
     TRY(Message message, Message::decode(leased.message()));
+    if (message.is_large()) return fault("MessageTooLarge", "");
     TRY(Properties properties, Properties::decode(message.properties));
     FieldTable& headers = properties.headers ? *properties.headers : properties.headers.emplace();
     const Bytes target = order_.destination.value_or(Bytes(headers.text("x-last-death-queue")));

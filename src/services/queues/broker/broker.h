@@ -2,6 +2,7 @@
 #pragma once
 
 #include "front/access/request_limits.h"
+#include "front/clients/large_requests.h"
 #include "front/clients/memory_share.h"
 #include "front/service/service.h"
 #include "services/queues/broker/caretaker.h"
@@ -27,9 +28,12 @@ struct Broker {
   Task<Status> open(Bytes vhost);
   /// Errors: unsupported.
   Task<Status> check_protocols_level() const { return context.member.wait_for_level(protocols_feature_level); }
+  /// Errors: too_large.
+  Status check_large_bodies_level() const;
 
   const ServiceContext context;
   MemoryShare memory{context.memory_bytes};
+  LargeRequests large_deliveries{context.executor, /*shared_bytes_max=*/64 << 20};
   RequestLimits limits{context.access};
   Exchanges exchanges{context.member};
   QueueGroups groups{context.member, exchanges};

@@ -12,14 +12,27 @@ Task<Status> Browser::open(proto::QueueName queue, Bytes selector) {
   co_return Status();
 }
 
-std::optional<Bytes> Browser::take() {
-  if (page_.empty()) return std::nullopt;
-  Bytes first = std::move(page_.front());
+std::optional<Browser::Found> Browser::take() {
+  if (page_.empty() || page_.front().lacks_body) return std::nullopt;
+  Found first = std::move(page_.front());
   page_.pop_front();
   return first;
 }
 
+Task<Status> Browser::read_large_body() {
+  Found& first = page_.front();
+  Result<Buffer> body = co_await large_bodies_.read(groups_.group_of(queue_), first.message);
+  if (!body && body.error().code == ErrorCode::not_found) {
+    page_.pop_front();
+    co_return Status();
+  }
+  CO_TRY(first.large_body, std::move(body));
+  first.lacks_body = false;
+  co_return Status();
+}
+
 Task<Status> Browser::read_more() {
+  if (!page_.empty()) co_return co_await read_large_body();
   proto::Question question;
   *question.mutable_queue() = queue_;
   proto::Question::Browse& wanted = *question.mutable_browse();
@@ -33,7 +46,8 @@ Task<Status> Browser::read_more() {
   while (!tails_.empty() && tails_.back() == 0) tails_.pop_back();
   for (Bytes& each : *answer->mutable_messages()) {
     CO_TRY(const Message message, Message::decode(each));
-    if (!selector_ || selector_->matches(message)) page_.push_back(std::move(each));
+    if (!selector_ || selector_->matches(message))
+      page_.push_back({.message = std::move(each), .lacks_body = message.is_large()});
   }
   co_return Status();
 }

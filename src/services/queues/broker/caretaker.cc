@@ -196,7 +196,7 @@ Status Caretaker::plan_dead_letter(const Records& records, uint64_t number, cons
     step.mutable_forward()->set_properties(is_delayed ? properties.encode() : encoded);
     if (is_delayed) step.mutable_forward()->set_due_us(errand.time_us() + *delay_ms * 1000);
     forwarded_to = target->first;
-    round.bytes += value.size();
+    round.bytes += value.size() + message.large_body_bytes;
   }
   round.commands.push_back(forwarding(number, forwarded_to));
   round.bytes += value.size();

@@ -13,7 +13,7 @@ struct ClientLink {
   /// Deliveries wait while the client has not taken so much.
   static constexpr size_t backlog_bytes_wanted = 256 << 10;
   /// Of unfinished messages and open transactions together.
-  static constexpr size_t unsent_bytes_max = 64 << 20;
+  static constexpr size_t unsent_bytes_max = 160 << 20;
   /// What a message that is kept weighs beside its bytes.
   static constexpr size_t publication_weight = 256;
   /// Deliveries that wait beyond this are kept without their messages, which are read again in their turn.
@@ -70,6 +70,7 @@ struct ClientLink {
       auto next = std::find_if(parts.upper_bound(last), parts.end(), has_work);
       if (next == parts.end()) next = std::ranges::find_if(parts, has_work);
       if (next == parts.end()) {
+        session.large_bodies().end_turn();
         co_await deliverable.wait();
         continue;
       }

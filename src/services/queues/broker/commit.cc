@@ -27,6 +27,7 @@ class Commit {
     if (committed.has_value() && !participants_.empty()) committed = co_await decide();
     using Staged = proto::StagedTransaction;
     const Status concluded = co_await conclude(committed.has_value() ? Staged::COMMITTED : Staged::ABORTED);
+    if (!committed) co_await discard_large_bodies();
     CO_TRY_STATUS(committed);
     CO_TRY_STATUS(concluded);
     broker_.published += content_.publications.size();
@@ -41,7 +42,8 @@ class Commit {
     const HolderUse use;
     proto::Command::Stage collected;
     std::vector<size_t> publications;  // the index for each of the first collected steps; settlements follow these
-    bool has_parts = false;            // in the group
+    std::vector<uint64_t> large_bodies;
+    bool has_parts = false;  // in the group
   };
   struct InFlight {
     Participant* participant;
@@ -80,7 +82,14 @@ class Commit {
       if (!broker_.groups.check_home(group)) co_return check_receipt({.is_refused = true}, true);
       CO_TRY_STATUS(co_await make_room(publication.message.size()));
       Participant& participant = participant_in(group);
-      step.mutable_enqueue()->add_messages(routing.message_for(name, publication));
+      const Bytes& message = routing.message_for(name, publication);
+      if (publication.large_body.empty()) {
+        step.mutable_enqueue()->add_messages(message);
+      } else {
+        CO_TRY(*step.mutable_enqueue(),
+               co_await upload_body(broker_, participant.use.holder(), message, publication.large_body));
+        participant.large_bodies.push_back(step.enqueue().large_body());
+      }
       step.mutable_enqueue()->set_needs_queue(needs_queue || (id == 0 && !knows_local_queues_));
       *participant.collected.add_steps() = std::move(step);
       participant.publications.push_back(index);
@@ -194,6 +203,17 @@ class Commit {
         const Result<proto::Outcome> outcome = co_await std::move(each.outcome);
         each.participant->has_parts = outcome && outcome->has_parts_left();
         if (!outcome) concluded = fail(ErrorCode::closed, "{}", words_for_client(outcome.error()));
+      }
+    }
+  }
+
+  /// Those of parts that were refused or never staged. The group of a lost holder does it itself.
+  Task<void> discard_large_bodies() {
+    for (const auto& [group, each] : participants_) {
+      for (const uint64_t id : each.large_bodies) {
+        proto::Command command;
+        command.set_discard_body(id);
+        (void)co_await each.use.holder().propose(std::move(command));
       }
     }
   }

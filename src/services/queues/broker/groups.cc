@@ -7,6 +7,8 @@
 
 namespace asterism::queues {
 
+constexpr Duration parking_poll = 100ms;
+
 class QueueGroups::Machine final : public GroupMachine, Queues::Effects {
  public:
   Machine(const Context& context, WaitQueue& caretaker_news)
@@ -179,7 +181,17 @@ Task<Result<proto::Answer>> QueueGroups::ask(uint32_t group, proto::Question que
 
 Task<Status> QueueGroups::await_dead_letters(uint32_t group) {
   const auto is_up = [this](uint32_t target) { return check_home(target).has_value(); };
-  return set_.await_hand_overs(group, is_up, member_.ports.executor.now() + request_limit);
+  const Instant deadline = member_.ports.executor.now() + request_limit;
+  proto::Question question;
+  question.set_head(true);
+  while (true) {
+    CO_TRY(const proto::Answer answer, co_await ask(group, question, deadline));
+    if (std::ranges::none_of(answer.parked_for(), is_up)) break;
+    if (member_.ports.executor.now() >= deadline)
+      co_return fail(ErrorCode::timeout, "dead letters wait for their queues");
+    co_await sleep_for(parking_poll);
+  }
+  co_return co_await set_.await_hand_overs(group, is_up, deadline);
 }
 
 Task<Result<proto::QueueInfo>> QueueGroups::describe(proto::QueueName queue) {

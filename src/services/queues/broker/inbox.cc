@@ -118,8 +118,20 @@ Result<Inbox::Waiting> Inbox::pop() {
   return first;
 }
 
+Task<Status> Inbox::read_large_body() {
+  const Holder* holder = waiting_.front().consumer->holder;
+  const proto::Delivery wanted = waiting_.front().delivery;
+  Result<Buffer> body = co_await link_.session.large_bodies().read(holder->group(), wanted.message());
+  const bool is_given_back = waiting_.empty() || waiting_.front().consumer->holder != holder ||
+                             waiting_.front().delivery.number() != wanted.number();
+  if (is_given_back) co_return Status();
+  CO_TRY(waiting_.front().large_body, std::move(body));
+  co_return Status();
+}
+
 Task<Status> Inbox::read_messages() {
   link_.session.sender().flush();
+  if (!lacks_message(waiting_.front())) co_return co_await read_large_body();
   Holder& holder = *waiting_.front().consumer->holder;
   const auto is_wanted = [&](const Waiting& each) { return each.consumer->holder == &holder && lacks_message(each); };
   std::vector<uint64_t> numbers;

@@ -32,6 +32,7 @@ class Inbox {
   struct Waiting {
     Consumer* consumer = nullptr;
     proto::Delivery delivery;
+    Buffer large_body{};
   };
 
   /// The link must outlive it.
@@ -61,7 +62,10 @@ class Inbox {
   /// Null if nothing can be handed out. A delivery that `cancels` is answered with end().
   const Waiting* front() const;
   /// Then read_messages() must come before pop(), and the front may be another afterwards.
-  bool lacks_message() const { return lacks_message(waiting_.front()); }
+  bool lacks_message() const {
+    const Waiting& first = waiting_.front();
+    return lacks_message(first) || (first.delivery.is_large() && first.large_body.empty());
+  }
   /// Errors: the holder is lost.
   Task<Status> read_messages();
   /// Errors: unauthorized.
@@ -69,6 +73,7 @@ class Inbox {
 
  private:
   static bool lacks_message(const Waiting& each) { return each.delivery.message().empty() && !each.delivery.cancels(); }
+  Task<Status> read_large_body();
   void add_waiting(Consumer& consumer, proto::Delivery delivery);
   void give_back(const Waiting& waiting, Sender::Settlement kind = proto::Command::Settle::GIVE_BACK);
 

@@ -1,5 +1,6 @@
 #include "services/queues/broker/sender.h"
 
+#include "services/queues/broker/large_bodies.h"
 #include "services/queues/defects.h"
 
 namespace asterism::queues {
@@ -40,6 +41,31 @@ void Sender::enqueue(const proto::QueueName& queue, BytesView message, const std
   ++receipt->open;
   collected_bytes_ += bytes;
   held_.set(held_.bytes() + bytes);
+}
+
+Task<Status> Sender::enqueue_large(proto::QueueName queue, BytesView message, BytesView body,
+                                   std::shared_ptr<Receipt> receipt, bool is_admitted) {
+  flush();
+  ++in_flight_;
+  ++receipt->open;
+  co_await await_enqueue(propose_large(std::move(queue), message, body, is_admitted), {std::move(receipt)}, 0);
+  co_return failure_;
+}
+
+Task<Result<proto::Outcome>> Sender::propose_large(proto::QueueName queue, BytesView message, BytesView body,
+                                                   bool is_admitted) {
+  CO_TRY(const uint32_t group, co_await broker_.groups.locate(queue));
+  if (!broker_.groups.check_home(group)) {
+    proto::Outcome refusal;
+    refusal.add_refused(0);
+    co_return refusal;
+  }
+  const HolderUse use(broker_.holders.in(group), [](const Error&) {});
+  proto::Command command;
+  *command.mutable_queue() = std::move(queue);
+  CO_TRY(*command.mutable_enqueue(), co_await upload_body(broker_, use.holder(), message, body));
+  command.mutable_enqueue()->set_is_admitted(is_admitted);
+  co_return co_await use.holder().propose(std::move(command));
 }
 
 void Sender::settle(Holder& holder, uint64_t delivery, Settlement kind) {

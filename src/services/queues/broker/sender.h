@@ -30,6 +30,9 @@ class Sender {
   /// The holder must outlive the sender.
   void settle(Holder& holder, uint64_t delivery, Settlement kind);
   void flush();
+  /// As enqueue(), but it flushes, and waits for the outcome. Errors: failure().
+  Task<Status> enqueue_large(proto::QueueName queue, BytesView message, BytesView body,
+                             std::shared_ptr<Receipt> receipt, bool is_admitted = false);
   /// For a command whose outcome is of no interest. It follows all that was collected.
   void send(Holder& holder, proto::Command command);
 
@@ -55,6 +58,8 @@ class Sender {
 
   Task<void> await_enqueue(Task<Result<proto::Outcome>> proposed, std::vector<std::shared_ptr<Receipt>> receipts,
                            size_t bytes);
+  Task<Result<proto::Outcome>> propose_large(proto::QueueName queue, BytesView message, BytesView body,
+                                             bool is_admitted);
   Task<void> await_other(Task<Result<proto::Outcome>> proposed);
   void end_command(const Result<proto::Outcome>& outcome, size_t bytes);
 

@@ -72,8 +72,12 @@ Result<Publication> Publication::of(Message message, Properties properties) {
   const bool has_blind_copies = blind != nullptr && blind->type == 'A';
   if (has_blind_copies) properties.headers->erase("BCC");
   if (message.properties.empty() || has_blind_copies) message.properties = rewritten = properties.encode();
-  if (message.properties.size() > properties_bytes_max || message.body.size() > body_bytes_max ||
-      message.body.size() + message.envelope.size() > body_bytes_max + properties_bytes_max)
+  if (message.body.size() > inline_body_bytes_max) {
+    publication.large_body = std::exchange(message.body, {});
+    message.large_body_bytes = publication.large_body.size();
+  }
+  if (message.properties.size() > properties_bytes_max || message.body_bytes() > body_bytes_max ||
+      message.body.size() + message.envelope.size() > inline_body_bytes_max + properties_bytes_max)
     return fail(ErrorCode::too_large, "a message has at most {} MiB, and its properties 127 KiB", body_bytes_max >> 20);
   message.priority = static_cast<uint8_t>(properties.priority.value_or(0));
   publication.message = message.encode();
@@ -399,6 +403,11 @@ Task<Status> Session::unbind(proto::Binding binding) {
 
 Task<Status> Session::check_publish(const Publication& publication) {
   const Bytes& name = publication.exchange;
+  if (!publication.large_body.empty()) {
+    CO_TRY_STATUS(broker_.check_large_bodies_level());
+    if (std::ranges::any_of(publication.routing_keys, DirectReplies::is_address))
+      co_return fail(ErrorCode::too_large, "a direct reply has at most {} MiB", inline_body_bytes_max >> 20);
+  }
   if (name.empty()) {
     for (const Bytes& key : publication.routing_keys)
       if (!DirectReplies::is_address(key)) CO_TRY_STATUS(check(Permission::write, queue_resources, key));
@@ -437,7 +446,12 @@ Task<Status> Session::publish(const Publication& publication, std::shared_ptr<Re
       continue;
     }
     if (sender_.is_full()) CO_TRY_STATUS(co_await sender_.make_room());
-    sender_.enqueue(queue_name(vhost(), name, id), routing.message_for(name, publication), receipt);
+    const Bytes& message = routing.message_for(name, publication);
+    if (publication.large_body.empty())
+      sender_.enqueue(queue_name(vhost(), name, id), message, receipt);
+    else
+      CO_TRY_STATUS(
+          co_await sender_.enqueue_large(queue_name(vhost(), name, id), message, publication.large_body, receipt));
   }
   --receipt->open;
   co_return Status();

@@ -1,6 +1,7 @@
 // What one client does in one virtual host, with its permissions. Protocols only translate to this.
 #pragma once
 
+#include "services/queues/broker/large_bodies.h"
 #include "services/queues/broker/sender.h"
 #include "services/queues/routing/route.h"
 
@@ -22,7 +23,11 @@ struct Publication {
   std::vector<Bytes> routing_keys{};
   std::optional<FieldTable> headers{};
   Bytes message{};
+  /// Empty unless the message is large. Its bytes are those of `kept_body`, or else its maker's.
+  BytesView large_body{};
+  Buffer kept_body{};
 
+  size_t size() const { return message.size() + large_body.size(); }
   /// Whether it is an error if no queue takes it. A reply to a client that has gone is none.
   bool needs_queue() const { return exchange.empty() && !routing_keys.front().starts_with("amq."); }
 
@@ -73,6 +78,7 @@ class Session {
   const Bytes& vhost() const { return options_.vhost; }
   const std::optional<Principal>& user() const { return options_.user; }
   Sender& sender() { return sender_; }
+  LargeBodyReader& large_bodies() { return large_bodies_; }
   Status failure() const { return lost_ ? sender_.failure() : lost_; }
   /// For a client that may read the queue. Valid as long as the session.
   Task<Result<Holder*>> holder_to_read(Bytes queue);
@@ -150,6 +156,7 @@ class Session {
   std::map<Bytes, ExclusiveQueue> exclusive_queues_;
   Status lost_;
   std::map<uint32_t, HolderUse> holders_;  // by group
+  LargeBodyReader large_bodies_{broker_};
   Sender sender_;
 };
 

@@ -4,6 +4,7 @@
 #include <charconv>
 
 #include "engine/base/assert.h"
+#include "services/queues/limits.h"
 
 namespace asterism::queues {
 
@@ -133,12 +134,16 @@ Bytes Message::encode() const {
   out.varint(due_us ? static_cast<uint64_t>(*due_us) + 1 : 0);
   out.varint(earlier_deliveries);
   for (const BytesView part : {group, deduplication_id, envelope}) out.sized(part);
-  if (arrives_when_due) out.u8(1);
+  if (arrives_when_due || is_large()) out.u8(arrives_when_due ? 1 : 0);
+  if (!is_large()) return bytes;
+  out.varint(large_body_bytes);
+  out.varint(large_body_id);
   return bytes;
 }
 
 bool Message::is_of_version_2() const {
-  return !group.empty() || !deduplication_id.empty() || due_us || earlier_deliveries > 0 || !envelope.empty();
+  return !group.empty() || !deduplication_id.empty() || due_us || earlier_deliveries > 0 || !envelope.empty() ||
+         is_large();
 }
 
 void Message::prepare_move() {
@@ -161,6 +166,11 @@ Result<Message> Message::decode(BytesView bytes) {
     message.earlier_deliveries = in.varint();
     for (BytesView* part : {&message.group, &message.deduplication_id, &message.envelope}) *part = in.sized();
     message.arrives_when_due = !in.failed() && !in.at_end() && in.u8() == 1;
+  }
+  if (!in.failed() && !in.at_end()) {
+    message.large_body_bytes = in.varint();
+    message.large_body_id = in.varint();
+    if (message.large_body_bytes > body_bytes_max) in.fail();
   }
   if (in.failed() || std::max({message.exchange.size(), message.routing_key.size(), message.group.size()}) > UINT8_MAX)
     return fail(ErrorCode::corrupt, "a stored message is malformed");

@@ -80,6 +80,12 @@ struct Message {
   /// It counts as arriving when it is due, so its time to live begins then. Needs plugin_exchanges_feature_level.
   bool arrives_when_due = false;
 
+  /// Of a large body, which travels and lies apart: `body` is empty then. The id names its pieces in the message's
+  /// group. They need large_bodies_feature_level.
+  uint64_t large_body_bytes = 0, large_body_id = 0;
+
+  bool is_large() const { return large_body_bytes > 0; }
+  uint64_t body_bytes() const { return is_large() ? large_body_bytes : body.size(); }
   bool is_of_version_2() const;
   /// For a message that goes from one queue to another, which must neither drop it as a duplicate nor delay it anew.
   void prepare_move();

@@ -74,7 +74,11 @@ TEST(Message, KeepsItsStoredEncoding) {
   const Message later = Message::decode(with_version_2).value();
   EXPECT_EQ(std::tuple(later.due_us, later.earlier_deliveries, later.group, later.deduplication_id, later.envelope),
             std::tuple(5, 2u, "g", "d", "Se"));
-  EXPECT_EQ(Message::decode(with_version_2 + "of a later version")->encode(), with_version_2);
+  EXPECT_EQ(later.encode(), with_version_2);
+  const Bytes with_large_body = with_version_2 + "\0\7\3"s;
+  const Message large = Message::decode(with_large_body).value();
+  EXPECT_EQ(std::pair(large.large_body_bytes, large.large_body_id), std::pair(7UL, 3UL));
+  EXPECT_EQ(Message::decode(with_large_body + "of a later version")->encode(), with_large_body);
 }
 
 FieldTable death_at(const Properties& properties, size_t index) {

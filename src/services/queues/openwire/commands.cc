@@ -256,7 +256,7 @@ class FrameWriter : public Writer {
   }
   FrameWriter(const FrameWriter&) = delete;
   ~FrameWriter() {
-    store_big_endian(buffer().data() + start_, static_cast<uint32_t>(size() - start_ - sizeof(uint32_t)));
+    store_big_endian(buffer().data() + start_, static_cast<uint32_t>(size() + left_out_ - start_ - sizeof(uint32_t)));
   }
 
   void destination(const JmsDestination& value) {
@@ -270,7 +270,8 @@ class FrameWriter : public Writer {
     text(value.message);
   }
 
-  void message(const JmsMessage& value) {
+  /// Returns where the content ends.
+  size_t message(const JmsMessage& value, bool with_content) {
     write_type(*this, value.type);
     command_header();
     value.id.key.producer.write(*this);
@@ -288,7 +289,14 @@ class FrameWriter : public Writer {
     destination(value.reply_to);
     i64(value.timestamp_ms);
     text(value.jms_type);
-    bytes(value.content);
+    if (with_content) {
+      bytes(value.content);
+    } else {
+      left_out_ = value.content->size();
+      flag(true);
+      u32_be(static_cast<uint32_t>(left_out_));
+    }
+    const size_t content_end = size();
     bytes(value.properties);
     advisory(value.advisory);
     null();  // the target consumer
@@ -303,6 +311,17 @@ class FrameWriter : public Writer {
     i64(0);       // brokerInTime
     i64(0);       // brokerOutTime
     flag(false);  // JMSXGroupFirstForConsumer
+    return content_end;
+  }
+
+  /// As message().
+  size_t dispatch(const MessageDispatch& value, bool with_content) {
+    value.consumer.write(*this);
+    destination(value.destination);
+    if (value.message == nullptr) null();
+    const size_t content_end = value.message != nullptr ? message(*value.message, with_content) : size();
+    i32(value.redeliveries);
+    return content_end;
   }
 
  private:
@@ -331,6 +350,7 @@ class FrameWriter : public Writer {
   }
 
   const size_t start_;
+  size_t left_out_ = 0;
 };
 
 }  // namespace
@@ -422,14 +442,11 @@ void append_producer_ack(Bytes& out, const Id& producer, int32_t bytes) {
 }
 
 void append_dispatch(Bytes& out, const MessageDispatch& dispatch) {
-  FrameWriter frame(out, Type::message_dispatch);
-  dispatch.consumer.write(frame);
-  frame.destination(dispatch.destination);
-  if (dispatch.message != nullptr)
-    frame.message(*dispatch.message);
-  else
-    frame.null();
-  frame.i32(dispatch.redeliveries);
+  FrameWriter(out, Type::message_dispatch).dispatch(dispatch, /*with_content=*/true);
+}
+
+size_t append_dispatch_around_content(Bytes& out, const MessageDispatch& dispatch) {
+  return FrameWriter(out, Type::message_dispatch).dispatch(dispatch, /*with_content=*/false);
 }
 
 }  // namespace asterism::queues::openwire

@@ -235,5 +235,7 @@ void append_response(Bytes& out, int32_t command, const std::optional<JavaExcept
 void append_connection_error(Bytes& out, const JavaException& exception);
 void append_producer_ack(Bytes& out, const Id& producer, int32_t bytes);
 void append_dispatch(Bytes& out, const MessageDispatch& dispatch);
+/// Leaves out the bytes of the message's content, and returns where in `out` they belong.
+size_t append_dispatch_around_content(Bytes& out, const MessageDispatch& dispatch);
 
 }  // namespace asterism::queues::openwire

@@ -1,5 +1,6 @@
 #include "services/queues/openwire/connection.h"
 
+#include "engine/runtime/slices.h"
 #include "services/queues/openwire/local_transaction.h"
 #include "services/queues/openwire/translation.h"
 
@@ -157,7 +158,11 @@ class Connection {
       if (link_.pipeline.closed()) co_return fail(ErrorCode::closed, "the client has gone");
     }
     CO_TRY(const Destination target, co_await link_.resolve(sent.destination, Permission::write));
-    CO_TRY(Publication publication, publication_of(sent, target));
+    Result<Arrived> arrived;
+    co_await in_slices_if(sent.content.value_or("").size() > body_piece_bytes,
+                          [&] { arrived = Arrived::from(sent, link_.broker.context.clock.wall_now()); });
+    if (!arrived) co_return fail(arrived.error());
+    CO_TRY(Publication publication, publication_of(sent, *arrived, target));
     if (sent.transaction) {
       CO_TRY(LocalTransaction * transaction, find_transaction(*sent.transaction));
       transaction->session = sent.id.key.producer.session;
@@ -168,8 +173,7 @@ class Connection {
     co_return co_await session_.publish(publication, pending_.receipt);
   }
 
-  Result<Publication> publication_of(const JmsMessage& sent, const Destination& target) const {
-    TRY(Arrived arrived, Arrived::from(sent, link_.broker.context.clock.wall_now()));
+  Result<Publication> publication_of(const JmsMessage& sent, Arrived& arrived, const Destination& target) const {
     if (!target.is_queue()) arrived.properties.headers->set(origin_header, Field::of_text(link_.client_id));
     // After a failover the client sends a message again whose response it has missed.
     const bool may_be_repeated = has_failover_ && pending_.command && !sent.transaction;
@@ -261,7 +265,8 @@ class Connection {
       // A client replays the messages of an open transaction, but not the acknowledgements that it had sent.
       const bool may_be_replayed = transaction->session && replayed_sessions_.erase(*transaction->session) > 0;
       if (may_be_replayed && !transaction->has_acknowledged())
-        transaction->spoil({ErrorCode::invalid_argument, "a failover may have lost the transaction's acknowledgements"});
+        transaction->spoil(
+            {ErrorCode::invalid_argument, "a failover may have lost the transaction's acknowledgements"});
       outcome = co_await transaction->commit();
     }
     transactions_.erase(*info.id);
@@ -351,7 +356,7 @@ class Connection {
   std::set<Id> windowed_producers_;
   std::map<int64_t, LocalTransaction> transactions_;
   std::set<int64_t> replayed_sessions_;  // that had consumers before a failover, and have not committed since
-  Unanswered pending_;  // the command that is being taken
+  Unanswered pending_;                   // the command that is being taken
   std::vector<Unanswered> unanswered_;
   bool has_ended_ = false;
   std::optional<RemoveInfo> removal_;  // of the connection

@@ -1,5 +1,6 @@
 #include "services/queues/openwire/consumer.h"
 
+#include "engine/runtime/slices.h"
 #include "services/queues/broker/activemq_names.h"
 #include "services/queues/openwire/dead_letters.h"
 #include "services/queues/openwire/translation.h"
@@ -36,7 +37,9 @@ Task<Status> Consumer::open(const ConsumerInfo& info) {
 
   queue_ = source.key;
   const proto::QueueName name = queue_name(link_.session.vhost(), queue_);
-  if (info.is_browser) co_return co_await browser_.emplace(link_.broker.groups).open(name, std::move(selector));
+  if (info.is_browser)
+    co_return co_await browser_.emplace(link_.broker.groups, link_.session.large_bodies())
+        .open(name, std::move(selector));
   if (info.is_exclusive) {
     CO_TRY(const proto::QueueInfo queue, co_await link_.broker.groups.describe(name));
     if (!queue.definition().policy().single_active_consumer())
@@ -198,7 +201,7 @@ Task<Status> Consumer::deliver() {
       CO_TRY_STATUS(co_await inbox_.read_messages());
     } else {
       CO_TRY(const Inbox::Waiting next, inbox_.pop());
-      CO_TRY_STATUS(dispatch(next.delivery));
+      CO_TRY_STATUS(co_await dispatch(next.delivery, next.large_body));
     }
   }
   co_return Status();
@@ -210,11 +213,11 @@ Task<Status> Consumer::browse() {
     dispatch_end();
     co_return Status();
   }
-  std::optional<Bytes> message = browser_->take();
-  if (!message) co_return co_await browser_->read_more();
+  std::optional<Browser::Found> found = browser_->take();
+  if (!found) co_return co_await browser_->read_more();
   proto::Delivery delivery;
-  delivery.set_message(std::move(*message));
-  co_return dispatch(delivery);
+  delivery.set_message(std::move(found->message));
+  co_return co_await dispatch(delivery, found->large_body);
 }
 
 /// The group takes back the pull's rise of the limit, unless a message is on its way. That message then ends the pull.
@@ -242,13 +245,15 @@ void Consumer::dispatch_end() {
   link_.pipeline.flush();
 }
 
-Status Consumer::dispatch(const proto::Delivery& delivery) {
+Task<Status> Consumer::dispatch(const proto::Delivery& delivery, const Buffer& large_body) {
+  stranded_.push_back(delivery.number());  // so stop() requeues it if it is not sent
+  CO_TRY(Message stored, Message::decode(delivery.message()));
+  if (stored.is_large()) stored.body = large_body;
   Leaving leaving;
-  const Result<Message> stored = Message::decode(delivery.message());
-  if (const Status read = stored ? leaving.read(*stored) : fail(stored.error()); !read) {
-    stranded_.push_back(delivery.number());
-    return read;
-  }
+  Status read;
+  co_await in_slices_if(stored.body.size() > body_piece_bytes, [&] { read = leaving.read(stored); });
+  if (!read || has_stopped_) co_return read;
+  std::erase(stranded_, delivery.number());
   JmsMessage& message = leaving.message;
   message.id.broker_sequence = ++link_.last_dispatch;
   if (message.id.key.producer.type == Type::null || dispatched_.has(message.id.key)) {
@@ -258,7 +263,7 @@ Status Consumer::dispatch(const proto::Delivery& delivery) {
     while (dispatched_.has(message.id.key)) ++message.id.key.producer.value;
   }
   if (destination_.is_topic() && (has_wildcard(destination_.name) || is_composite(destination_.name)))
-    message.destination = destination_at(address_of({.type = Type::topic, .name = Bytes(stored->routing_key)}));
+    message.destination = destination_at(address_of({.type = Type::topic, .name = Bytes(stored.routing_key)}));
   if (message.destination.type == Type::null) message.destination = destination_;
 
   if (!browser_) dispatched_.add(message.id.broker_sequence, {.key = message.id.key, .delivery = delivery.number()});
@@ -267,12 +272,21 @@ Status Consumer::dispatch(const proto::Delivery& delivery) {
   pull_deadline_.reset();
   const uint64_t redeliveries = std::clamp<uint64_t>(delivery.failures(), delivery.redelivered() ? 1 : 0, INT32_MAX);
   link_.advisories.announce(message.reply_to, link_.pipeline.output());
-  append_dispatch(link_.pipeline.output(), {.consumer = id_,
-                                            .destination = destination_,
-                                            .message = &message,
-                                            .redeliveries = static_cast<int32_t>(redeliveries)});
+  const MessageDispatch frame{.consumer = id_,
+                              .destination = destination_,
+                              .message = &message,
+                              .redeliveries = static_cast<int32_t>(redeliveries)};
+  if (stored.is_large()) {
+    Bytes around;
+    const size_t gap = append_dispatch_around_content(around, frame);
+    link_.pipeline.output().append(around, 0, gap);
+    link_.pipeline.share(leaving.text.empty() ? large_body : leaving.text);
+    link_.pipeline.output().append(around, gap);
+  } else {
+    append_dispatch(link_.pipeline.output(), frame);
+  }
   link_.pipeline.flush();
-  return {};
+  co_return Status();
 }
 
 }  // namespace asterism::queues::openwire

@@ -50,7 +50,7 @@ class Consumer {
   void raise_limit();
   Task<Status> browse();
   Task<Status> end_pull();
-  Status dispatch(const proto::Delivery& delivery);
+  Task<Status> dispatch(const proto::Delivery& delivery, const Buffer& large_body);
   void dispatch_end();
 
   Link& link_;

@@ -49,7 +49,11 @@ Task<Status> dead_letter(ClientLink& link, Bytes queue, Unacknowledged delivery,
   const auto time_s = static_cast<uint64_t>(link.broker.context.clock.wall_now().us / 1'000'000);
   const Death death{.queue = queue, .reason = "rejected", .time_s = time_s};
   CO_TRY(Publication publication, dead_letter_of(answer.deliveries(0).message(), death, cause));
+  CO_TRY(publication.kept_body,
+         co_await link.session.large_bodies().read(delivery.holder->group(), publication.message));
+  publication.large_body = publication.kept_body;
   CO_TRY_STATUS(co_await store_dead_letter(link.broker, link.session.vhost(), std::move(publication)));
+  link.session.large_bodies().end_turn();
   sender.settle(*delivery.holder, delivery.number, proto::Command::Settle::ACKNOWLEDGE);
   co_return Status();
 }

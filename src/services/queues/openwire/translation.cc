@@ -5,7 +5,9 @@
 #include <algorithm>
 #include <charconv>
 
+#include "engine/base/large_bytes.h"
 #include "engine/base/utf8.h"
+#include "engine/base/work.h"
 #include "services/queues/limits.h"
 
 namespace asterism::queues::openwire {
@@ -56,8 +58,9 @@ struct Envelope {
 /// The first `size` bytes of a stream of zlib.
 Result<Bytes> inflate_front(BytesView packed, size_t size) {
   constexpr size_t deflate_ratio_max = 1032;
-  if (size > body_bytes_max + length_bytes)
-    return fail(ErrorCode::too_large, "a message has at most {} MiB before its compression", body_bytes_max >> 20);
+  if (size > inline_body_bytes_max + length_bytes)
+    return fail(ErrorCode::too_large, "a message has at most {} MiB before its compression",
+                inline_body_bytes_max >> 20);
   const auto malformed = [] { return fail(ErrorCode::corrupt, "a compressed message is malformed"); };
   if (size > packed.size() * deflate_ratio_max) return malformed();
   Bytes plain(size, '\0');
@@ -66,6 +69,23 @@ Result<Bytes> inflate_front(BytesView packed, size_t size) {
                                 reinterpret_cast<const Bytef*>(packed.data()), packed.size());
   if (size > 0 && (filled != size || (status != Z_OK && status != Z_BUF_ERROR))) return malformed();
   return plain;
+}
+
+/// Removes the first characters from the text, and returns them. It parts no pair of surrogates.
+BytesView take_characters(BytesView& text) {
+  constexpr size_t taken_bytes_max = 32 << 10, surrogate_bytes = 3, converted_bytes_per_work = 16;
+  BytesView taken = cut_utf8(text, taken_bytes_max);
+  const BytesView next = text.substr(taken.size());
+  const bool precedes_low_surrogate = next >= "\xED\xB0" && next < "\xEE";
+  if (precedes_low_surrogate) taken = text.substr(0, taken.size() + surrogate_bytes);
+  text.remove_prefix(taken.size());
+  spend_work(taken.size() / converted_bytes_per_work);
+  return taken;
+}
+
+void append_converted(Bytes& out, BytesView text, Bytes (*convert)(BytesView)) {
+  out.reserve(out.size() + text.size() + text.size() / 64);
+  while (!text.empty()) append_in_slices(out, convert(take_characters(text)));
 }
 
 /// A text is its length and its bytes, which are compressed together.
@@ -79,14 +99,16 @@ Result<Bytes> text_in(BytesView content, bool is_compressed) {
   Reader in(content);
   const BytesView text = in.raw(in.u32_be());
   if (in.failed()) return fail(ErrorCode::corrupt, "a text message is malformed");
-  return from_java_utf(text);
+  Bytes converted;
+  append_converted(converted, text, from_java_utf);
+  return converted;
 }
 
 Result<Bytes> body_of(const JmsMessage& sent) {
   const BytesView content = sent.content.value_or("");
   if (content.empty()) return Bytes();
   if (sent.type == Type::text_message) return text_in(content, sent.is_compressed);
-  if (sent.type != Type::bytes_message || !sent.is_compressed) return Bytes(content);
+  if (sent.type != Type::bytes_message || !sent.is_compressed) return copy_in_slices(content);
   Reader in(content);
   const size_t size = in.u32_be();
   return inflate_front(in.rest(), size);
@@ -136,7 +158,9 @@ bool is_text(const Message& stored, const Properties& properties) {
   const bool is_marked = properties.content_type.value_or("").starts_with("text/") ||
                          stored.envelope.starts_with(amqp_1_string) ||
                          stored.envelope.starts_with(Message::sqs_envelope);
-  return is_marked && is_utf8(stored.body);
+  for (BytesView rest = stored.body; is_marked && !rest.empty();)
+    if (!is_utf8(take_characters(rest))) return false;
+  return is_marked;
 }
 
 }  // namespace
@@ -240,10 +264,11 @@ Status Leaving::read(const Message& stored) {
   if (!envelope->has_content) return {};
   message.content = stored.body;
   if (message.type != Type::text_message) return {};
-  const Bytes text = to_java_utf(stored.body);
-  Writer(content_).u32_be(static_cast<uint32_t>(text.size()));
-  content_ += text;
-  message.content = content_;
+  Bytes content(length_bytes, '\0');
+  append_converted(content, stored.body, to_java_utf);
+  store_big_endian(content.data(), static_cast<uint32_t>(content.size() - length_bytes));
+  text = std::move(content);
+  message.content = text.view();
   return {};
 }
 

@@ -1,6 +1,7 @@
-// A message of OpenWire, to and from what queues store. Pure.
+// A message of OpenWire, to and from what queues store. On a fiber it gives way. Pure.
 #pragma once
 
+#include "engine/base/buffer.h"
 #include "services/queues/message/message.h"
 #include "services/queues/openwire/commands.h"
 
@@ -35,9 +36,11 @@ class Leaving {
   /// It lacks the destination. Its key has a null producer if the message is of another protocol, or a dead letter:
   /// clients drop a message whose key they have seen, and several subscriptions may give up the same message.
   JmsMessage message;
+  /// The content of a text message. That of any other is the stored body.
+  Buffer text;
 
  private:
-  Bytes content_, properties_;
+  Bytes properties_;
 };
 
 }  // namespace asterism::queues::openwire

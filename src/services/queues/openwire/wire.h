@@ -39,7 +39,7 @@ Result<FieldTable> decode_map(BytesView bytes);
 Bytes encode_map(const FieldTable& table);
 
 struct Frame {
-  static constexpr size_t bytes_max = 16 << 20, head_bytes = 4 << 10;
+  static constexpr size_t bytes_max = 129 << 20, head_bytes = 4 << 10;
 
   BytesView bytes{};    // without the size
   bool is_cut = false;  // the frame is over the limit, and `bytes` are its first head_bytes

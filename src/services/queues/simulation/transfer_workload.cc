@@ -132,8 +132,8 @@ class TransferWorkload final : public simulation::Workload {
       const size_t credits = found["credits"].count(order) + found["booked"].count(order);
       const bool is_lost = open + debits < confirmed_.count(order) || debits < transferred_.count(order);
       if (is_lost || open + debits > 1 || debits != credits)
-        co_return fail(ErrorCode::corrupt, "the order {} is open {} times, and has {} debits and {} credits", order, open,
-                       debits, credits);
+        co_return fail(ErrorCode::corrupt, "the order {} is open {} times, and has {} debits and {} credits", order,
+                       open, debits, credits);
     }
     co_return Status();
   }

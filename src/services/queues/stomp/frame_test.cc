@@ -25,7 +25,7 @@ TEST(StompFrames, ArriveInPiecesOfAnySize) {
 TEST(StompFrames, MalformedAndLargeOnesAreRefusedAtOnce) {
   for (const Bytes& wrong :
        {"SEND\nbare\n"s, "SEND\na:\\t\n"s, "SEND\ncontent-length:1\n\nxy"s, "SEND\ncontent-length:-1\n\n"s,
-        "SEND\ncontent-length:99999999\n\n"s, Bytes(70'000, 'x')}) {
+        "SEND\ncontent-length:134217729\n\n"s, Bytes(70'000, 'x')}) {
     BytesView rest = wrong;
     EXPECT_FALSE(FrameDecoder().take(rest, Version::v1_2)) << wrong.substr(0, 40);
   }

@@ -97,7 +97,7 @@ Status add_message(const Message& message, Frame& frame) {
     frame.headers.emplace_back("timestamp", std::to_string(*ms));
   if (const auto ms = properties.expiry_ms()) frame.headers.emplace_back("expires", std::to_string(*ms));
   if (!message.group.empty()) frame.headers.emplace_back("JMSXGroupID", message.group);
-  frame.headers.emplace_back("content-length", std::to_string(message.body.size()));
+  frame.headers.emplace_back("content-length", std::to_string(message.body_bytes()));
   frame.body = message.body;
   if (!properties.headers) return {};
   // Some clients take the last header of a name.

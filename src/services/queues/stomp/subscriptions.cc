@@ -210,7 +210,7 @@ Status Subscriptions::send_message(const Inbox::Waiting& next) {
                           {"redelivered", fmt::to_string(next.delivery.redelivered())}}};
   if (!consumer.no_ack && link_.version == Version::v1_2) frame.headers.emplace_back("ack", id);
   TRY_STATUS(add_message(message, frame));
-  link_.send(frame);
+  link_.send(frame, next.large_body);
   return {};
 }
 

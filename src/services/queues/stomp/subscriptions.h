@@ -11,9 +11,15 @@ namespace asterism::queues::stomp {
 struct Link : ClientLink {
   using ClientLink::ClientLink;
 
-  void send(const Frame& frame) {
+  /// A frame with a large body has none of its own.
+  void send(const Frame& frame, const Buffer& large_body = {}) {
     if (is_closing) return;
     frame.append_to(pipeline.output(), version);
+    if (!large_body.empty()) {
+      pipeline.output().pop_back();  // the frame's end
+      pipeline.share(large_body);
+      pipeline.output() += '\0';
+    }
     pipeline.flush();
   }
 

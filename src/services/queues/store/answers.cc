@@ -1,4 +1,5 @@
 // The questions to a group of queues.
+#include "services/queues/limits.h"
 #include "services/queues/routing/topology.h"
 #include "services/queues/store/queues.h"
 
@@ -22,7 +23,16 @@ Result<std::optional<proto::Answer>> Queues::answer(const proto::Question& quest
       return list(question);
     case Question::kHead:
       *answer.mutable_head() = records_.head();
+      TRY_STATUS(records_.scan(key::parkings(), "", [&](BytesView at, BytesView) {
+        answer.add_parked_for(static_cast<uint32_t>(key::last_number(at)));
+        return true;
+      }));
       return answer;
+    case Question::kPiece: {
+      TRY(auto piece, records_.get(key::body_piece(question.piece().large_body(), question.piece().index())));
+      if (piece) answer.add_messages(std::move(*piece));
+      return answer;
+    }
     case Question::kDescribe:
     case Question::kReadyAtRevision:
     case Question::kBrowse: {
@@ -47,6 +57,7 @@ Result<size_t> Queues::add_delivery(uint64_t number, const proto::Held& held, pr
   delivery.set_cancels(!held.has_place() && !held.ends_recall());
   if (!held.has_place()) return 0;
   delivery.set_redelivered(held.redelivered());
+  delivery.set_is_large(held.body_bytes() > inline_body_bytes_max);
   if (held.tells_failures()) delivery.set_failures(held.failures());
   TRY(Bytes value, records_.messages().get(Messages::Position::of(held.queue(), held.place())));
   value.erase(0, value.size() - StoredMessage::in(value).encoded.size());

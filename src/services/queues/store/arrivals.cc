@@ -51,10 +51,11 @@ Status Queues::admit(Queue& queue, const proto::Command::Enqueue& command, int i
   }
   const bool passes_through = queue.state.ready() == 0 && queue.next_consumer() != nullptr;
   const bool is_refused = refuses_overflow(policy) && !passes_through && !command.is_admitted() &&
-                          exceeds_length(policy, queue.state, 1, message.body.size());
+                          exceeds_length(policy, queue.state, 1, message.body_bytes());
   if (is_refused) outcome.add_refused(index);
   if (is_refused && policy.overflow() == proto::Policy::REJECT_PUBLISH) return {};
 
+  if (message.is_large()) TRY_STATUS(adopt_body(message));
   int64_t arrival_us = effects_.time().us;
   // SQS makes sequence numbers of these.
   if (!message.group.empty() || !message.deduplication_id.empty()) {
@@ -68,14 +69,14 @@ Status Queues::admit(Queue& queue, const proto::Command::Enqueue& command, int i
   if (is_refused) {
     proto::Place place = lane_for(queue, message);
     place.set_sequence(first_refused_sequence + records_.head().errands_end());
-    TRY_STATUS(records_.messages().add(Messages::Position::of(queue.id(), place), std::move(value)));
+    TRY_STATUS(add_message(queue.id(), place, message, std::move(value)));
     return dead_letter(queue, place, "maxlen");
   }
   queue.state.set_published(queue.state.published() + 1);
   TRY(const bool is_delayed, delay(queue, message, value));
   if (is_delayed) return {};
   TRY_STATUS(append(queue, message, std::move(value)));
-  steps_left_ += (message.group.empty() ? 1 : 2) + static_cast<int64_t>(message.body.size() / bytes_of_a_step);
+  steps_left_ += (message.group.empty() ? 1 : 2) + static_cast<int64_t>(message.body_bytes() / bytes_of_a_step);
   return advance(queue);
 }
 
@@ -97,8 +98,8 @@ Result<bool> Queues::delay(Queue& queue, const Message& message, const Bytes& va
   if (follows) due_us = std::max(due_us, state.last_due_us());
   if (due_us <= now_us && !follows) return false;
   state.set_last_due_us(std::max(state.last_due_us(), due_us));
-  state.set_delayed_bytes(state.delayed_bytes() + message.body.size());
-  count_backlog(std::ssize(message.body));
+  state.set_delayed_bytes(state.delayed_bytes() + message.body_bytes());
+  count_backlog(static_cast<int64_t>(message.body_bytes()));
   TRY_STATUS(schedule(queue, proto::Schedule::DELAYED, due_us, value));
   return true;
 }
@@ -116,10 +117,16 @@ Status Queues::append(Queue& queue, const Message& message, Bytes value) {
   if (!message.group.empty() && lane.head() == place.sequence())
     queue.upcoming = {front_from(queue, place, message, arrival_us)};
   if (queue.front && queue.front->place.priority() < place.priority()) queue.front.reset();
-  count_ready(queue, +1, message.body.size());
+  count_ready(queue, +1, message.body_bytes());
   const size_t value_bytes = value.size();
-  TRY_STATUS(records_.messages().add(Messages::Position::of(queue.id(), place), std::move(value)));
+  TRY_STATUS(add_message(queue.id(), place, message, std::move(value)));
   return pack_backlog(queue, place, value_bytes);
+}
+
+Status Queues::add_message(uint64_t queue, const proto::Place& place, const Message& message, Bytes value) {
+  if (message.is_large())
+    TRY_STATUS(records_.add(key::large_body_of(queue, place), encode_number(message.large_body_id)));
+  return records_.messages().add(Messages::Position::of(queue, place), std::move(value));
 }
 
 /// The message at that place is the lane's last one.

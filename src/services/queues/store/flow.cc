@@ -228,6 +228,7 @@ proto::Errand Queues::errand_for(const Queue& queue, const proto::Place& place, 
 
 Status Queues::erase_message(uint64_t queue, const proto::Place& place) {
   if (!records_.head().poisons().empty()) forget_poison(queue, place);
+  if (records_.head().large_bodies() > 0) TRY_STATUS(erase_body_of(queue, place));
   records_.change_head().set_messages(records_.head().messages() - 1);
   return records_.messages().erase(Messages::Position::of(queue, place));
 }
@@ -264,6 +265,10 @@ Status Queues::forward(const proto::Command::Forward& step) {
   }
   proto::Command arrival;
   *arrival.mutable_queue() = step.target();
+  if (message.is_large()) {
+    TRY(message.large_body_id, send_body(message.large_body_id, step));
+    arrival.mutable_enqueue()->set_large_body(message.large_body_id);
+  }
   arrival.mutable_enqueue()->add_messages(message.encode());
   const std::optional<uint32_t> group = step.has_group() ? std::optional(step.group()) : std::nullopt;
   if (!defects_.has(defect::drop_dead_letters))

@@ -52,6 +52,13 @@ inline Bytes messages(uint64_t queue) { return of(lone_message, {queue}); }
 inline Bytes message(uint64_t queue, const proto::Place& place) {
   return with_place(messages(queue), place.priority(), place.sequence());
 }
+/// With an id: LargeBody.
+inline constexpr char large_body = 'l';
+inline Bytes body_piece(uint64_t id, uint64_t index) { return of('i', {id, index}); }
+/// The id of the message's large body, as a varint. So a message is deleted without being read.
+inline Bytes large_body_of(uint64_t queue, const proto::Place& place) {
+  return with_place(of('j', {queue}), place.priority(), place.sequence());
+}
 /// With a place: a ready message that has left its lane, and its Past (records.h).
 inline Bytes returned(uint64_t queue, uint64_t generation) { return of('r', {queue, generation}); }
 
@@ -94,6 +101,7 @@ inline Bytes staged_part(uint64_t holder, uint64_t transaction, uint64_t number)
 /// Errand.
 inline Bytes errand(uint64_t number) { return of('e', {number}); }
 /// Parking, while it has commands; each Command.
+inline Bytes parkings() { return of('q'); }
 inline Bytes parking(uint32_t group) { return of('q', {group}); }
 inline Bytes parked(uint32_t group, uint64_t number) { return of('p', {group, number}); }
 

@@ -26,7 +26,7 @@ Front Queues::front_from(const Queue& queue, const proto::Place& place, const Me
     ttl_ms = std::min(ttl_ms.value_or(UINT64_MAX), queue.policy().message_ttl_ms());
   Front front{.place = place,
               .past = {.failures = message.earlier_deliveries, .was_delivered = message.was_delivered},
-              .body_bytes = message.body.size(),
+              .body_bytes = message.body_bytes(),
               .group = Bytes(message.group)};
   if (ttl_ms) front.expiry_us = std::max(arrival_us, queue.state.woken_us()) + static_cast<int64_t>(*ttl_ms) * 1000;
   return front;

@@ -22,7 +22,8 @@ bool is_exhausted(const Front& front, const Receive& wanted) {
 
 bool can_add(const proto::Outcome& outcome, const Front& next, const Receive& wanted) {
   size_t bytes = next.body_bytes;
-  for (const proto::Leased& each : outcome.leased()) bytes += each.message().size();
+  for (const proto::Leased& each : outcome.leased())
+    bytes += each.message().size() + Message::decode(each.message()).value_or(Message()).large_body_bytes;
   return std::cmp_less(outcome.leased_size(), wanted.most()) &&
          (outcome.leased().empty() || bytes <= received_bytes_max);
 }

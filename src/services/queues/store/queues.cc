@@ -27,6 +27,7 @@ Result<proto::Outcome> Queues::take(const proto::Command& command) {
   steps_left_ = steps_of_a_command;
   proto::Outcome outcome;
   const Status taken = take_kind(command, outcome);
+  TRY_STATUS(discard_body(command.enqueue().large_body()));
   for (const uint64_t id : std::set(records_.changed_queues())) {
     TRY(Queue * queue, records_.change_queue(id));
     TRY_STATUS(tend(*queue));
@@ -72,6 +73,10 @@ Status Queues::take_kind(const proto::Command& command, proto::Outcome& outcome)
       return {};
     case Command::kStage:
       return stage(holder, command.stage(), outcome);
+    case Command::kPiece:
+      return add_piece(holder, command.piece());
+    case Command::kDiscardBody:
+      return discard_body(command.discard_body());
     case Command::kTend: {
       TRY(Queue * due, records_.change_queue(command.tend()));
       if (due != nullptr) due->state.clear_timer_us();
@@ -316,12 +321,20 @@ Status Queues::sweep_extras(proto::Command::Sweep& rest) {
   for (const Bytes& at : keys) {
     const char kind = at[extras.size()];
     if (kind == key::lease || kind == key::waiting) TRY_STATUS(erase_message(rest.queue(), key::place_in(at)));
-    if (kind == key::schedule && at[extras.size() + 1] == proto::Schedule::DELAYED)
-      records_.change_head().set_messages(records_.head().messages() - 1);
+    if (kind == key::schedule && at[extras.size() + 1] == proto::Schedule::DELAYED) TRY_STATUS(forget_delayed(at));
     TRY_STATUS(records_.erase(at));
     rest.set_extras_from(at);
   }
   return {};
+}
+
+/// The caller erases its record.
+Status Queues::forget_delayed(BytesView at) {
+  records_.change_head().set_messages(records_.head().messages() - 1);
+  if (records_.head().large_bodies() == 0) return {};
+  TRY(const Bytes value, records_.get_existing(at));
+  TRY(const Message message, Message::decode(StoredMessage::in(value).encoded));
+  return message.is_large() ? erase_body(message.large_body_id) : Status();
 }
 
 Status Queues::consume(Queue& queue, proto::Consumer consumer) {
@@ -441,7 +454,10 @@ Status Queues::drop_holder(uint64_t id) {
       defects_.has(defect::drop_unacknowledged) ? proto::Command::Settle::ACKNOWLEDGE : proto::Command::Settle::REQUEUE;
   for (const auto& [at, held] : deliveries) TRY_STATUS(settle(id, key::last_number(at), kind));
   steps_left_ -= std::ssize(deliveries);
-  if (steps_left_ > 0) return records_.erase_holder(id);
+  if (steps_left_ > 0) {
+    TRY_STATUS(discard_bodies_of(id));
+    return records_.erase_holder(id);
+  }
   proto::Command rest;
   rest.set_holder(id);
   rest.set_drop_holder(true);

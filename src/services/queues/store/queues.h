@@ -65,6 +65,7 @@ class Queues {
   Status purge(Queue& queue);
   Status sweep(proto::Command::Sweep rest);
   Status sweep_extras(proto::Command::Sweep& rest);
+  Status forget_delayed(BytesView at);
   Status consume(Queue& queue, proto::Consumer consumer);
   Result<Queue*> queue_of(ConsumerId consumer);
   Status remove_consumer(Queue& queue, ConsumerId id);
@@ -81,6 +82,7 @@ class Queues {
   Status note_original(Queue& queue, const Message& message, int64_t arrival_us, proto::Outcome& outcome);
   Result<bool> delay(Queue& queue, const Message& message, const Bytes& value);
   Status append(Queue& queue, const Message& message, Bytes value);
+  Status add_message(uint64_t queue, const proto::Place& place, const Message& message, Bytes value);
   Status pack_backlog(Queue& queue, const proto::Place& place, size_t value_bytes);
 
   // lanes.cc: the ready messages.
@@ -140,6 +142,15 @@ class Queues {
   Status send_inquiries(uint64_t holder);
   Status answer_inquiry(uint64_t holder, const proto::Command::Inquire& inquiry);
   Result<Records::Pairs> transactions_of(uint64_t holder, size_t most) const;
+
+  // large_bodies.cc
+  Status add_piece(uint64_t holder, const proto::Command::Piece& piece);
+  Status adopt_body(const Message& message);
+  Status erase_body(uint64_t id);
+  Status erase_body_of(uint64_t queue, const proto::Place& place);
+  Status discard_body(uint64_t id);
+  Status discard_bodies_of(uint64_t holder);
+  Result<uint64_t> send_body(uint64_t id, const proto::Command::Forward& step);
 
   // poisons.cc: messages that keep returning.
   Status note_poison(const Queue& queue, const proto::Place& place, uint64_t returns);

@@ -68,8 +68,8 @@ Status Queues::run_scheduled(Queue& queue, proto::Schedule::Kind kind, Bytes val
     return end_lease(queue, lease.held(), proto::Command::Settle::REQUEUE);
   }
   TRY(const Message message, Message::decode(StoredMessage::in(value).encoded));
-  queue.state.set_delayed_bytes(queue.state.delayed_bytes() - message.body.size());
-  count_backlog(-std::ssize(message.body));
+  queue.state.set_delayed_bytes(queue.state.delayed_bytes() - message.body_bytes());
+  count_backlog(-static_cast<int64_t>(message.body_bytes()));
   return append(queue, message, value);
 }
 

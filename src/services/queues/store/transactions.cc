@@ -18,7 +18,7 @@ struct Reservation {
     for (const Bytes& encoded : step.messages()) {
       TRY(const Message message, Message::decode(encoded));
       ++messages;
-      body_bytes += message.body.size();
+      body_bytes += message.body_bytes();
     }
     return {};
   }
@@ -27,7 +27,8 @@ struct Reservation {
 /// Messages that consumers take at once need no room.
 bool can_reserve(const Queue& queue, const Reservation& wanted) {
   const proto::Policy& policy = queue.policy();
-  if (!refuses_overflow(policy) || !exceeds_length(policy, queue.state, wanted.messages, wanted.body_bytes)) return true;
+  if (!refuses_overflow(policy) || !exceeds_length(policy, queue.state, wanted.messages, wanted.body_bytes))
+    return true;
   if (queue.state.ready() > 0) return false;  // the consumers are busy
   uint64_t places = policy.has_max_length_bytes() ? 0 : policy.max_length();
   for (const auto& [id, consumer] : queue.consumers()) {
@@ -61,7 +62,8 @@ Status Queues::stage(uint64_t holder, const proto::Command::Stage& command, prot
   TRY_STATUS(stored ? records_.put(at, staged.SerializeAsString()) : records_.add(at, staged.SerializeAsString()));
   if (!command.commits()) return {};
   for (const proto::Participant& other : command.others())
-    if (!defects_.has(defect::withhold_decision)) TRY_STATUS(send_or_park(conclusion_for(other.holder(), id, Staged::COMMITTED), other.group()));
+    if (!defects_.has(defect::withhold_decision))
+      TRY_STATUS(send_or_park(conclusion_for(other.holder(), id, Staged::COMMITTED), other.group()));
   return conclude(holder, conclusion_for(holder, id, Staged::COMMITTED).conclude(), outcome);
 }
 
@@ -105,8 +107,10 @@ Status Queues::conclude(uint64_t holder, const proto::Command::Conclude& command
   const Bytes part_at = key::staged_part(holder, id, staged.first_part());
   TRY(const auto part, records_.read<proto::Command::Stage>(part_at));
   TRY_STATUS(records_.erase(part_at));
-  for (const proto::Command& step : part.steps())
+  for (const proto::Command& step : part.steps()) {
     TRY_STATUS(conclude_step(holder, step, staged.decision() == Staged::COMMITTED));
+    TRY_STATUS(discard_body(step.enqueue().large_body()));
+  }
   staged.set_first_part(staged.first_part() + 1);
   outcome.set_has_parts_left(staged.first_part() < staged.parts_end());
   if (outcome.has_parts_left()) {
