@@ -63,6 +63,15 @@ TEST_F(RedisCache, NoCommandLeavesMoreThanMaxmemory) {
   }
 }
 
+TEST_F(RedisCache, CommandsEvictEvenlyFromAllKeys) {
+  configure({.bytes_max = 100'000, .policy = EvictionPolicy::allkeys_lru});
+  for (int i = 0; i < 10'000; ++i) run_(fmt::format("set {} {:080}", i, i));
+  int newest_kept = 0;
+  for (int i = 9'700; i < 10'000; ++i) newest_kept += run_(fmt::format("exists {}", i)) == "1";
+  EXPECT_GE(newest_kept, 295);
+  EXPECT_EQ(Head::decode(run_.head.encode()).value().hand.order, run_.head.hand.order);
+}
+
 TEST_F(RedisCache, TheLeaderChoosesKeysThatNobodyHasRead) {
   for (int i = 0; i < 1000; ++i) run_(fmt::format("set {} value", i));
   configure({.bytes_max = bytes_in_map(), .policy = EvictionPolicy::allkeys_lru});

@@ -1,14 +1,17 @@
 #include "services/keys/commands/committer.h"
 
-#include "engine/base/hash.h"
+#include <algorithm>
+
 #include "services/keys/commands/channels.h"
 #include "services/keys/commands/events.h"
 #include "services/keys/commands/eviction.h"
-#include "services/keys/store/layout.h"
 
 namespace asterism::keys {
 
-constexpr size_t announced_at_once = 16, evicted_at_once = 4, invalidated_bytes_wanted = 16 << 10;
+constexpr size_t announced_at_once = 16, invalidated_bytes_wanted = 16 << 10;
+/// A command that evicts also makes room for the next ones, up to this part of maxmemory: a sample costs a seek in each
+/// level of the store.
+constexpr uint64_t evicted_ahead_one_in = 256, evicted_at_once_min = 4, evicted_at_once_max = 64;
 
 Status Committer::store(Keyspace& keys) {
   if (keys.head.version == head_.version) return {};
@@ -93,11 +96,13 @@ Status Committer::make_room(uint64_t bytes, uint64_t now_ms) {
       TRY_STATUS(keys.tidy(true));
       TRY_STATUS(commit(keys));
     } else if (eviction::evictable_keys(head_) > 0) {
-      const uint64_t chance = xxh3(BytesView(), version);
-      eviction::Hand hand{.database = static_cast<uint32_t>(chance % databases),
-                          .order = chance / databases % layout::first_order_of(resp::slots)};
-      TRY(const proto::Victims victims, eviction::choose(keys, evicted_at_once, hand, nullptr));
-      TRY_STATUS(evict_down_to(bytes, victims, now_ms));
+      eviction::Hand hand = head_.hand;
+      const uint64_t ahead_bytes = head_.settings.bytes_max / evicted_ahead_one_in;
+      const uint64_t count = std::min(eviction::keys_in_bytes(head_, ahead_bytes), evicted_at_once_max);
+      TRY(const proto::Victims victims, eviction::choose(keys, std::max(count, evicted_at_once_min), hand, nullptr));
+      TRY_STATUS(evict_down_to(bytes - ahead_bytes, victims, now_ms));
+      // The head is stored only with a new version.
+      if (head_.version != version) head_.hand = hand;
     }
     if (head_.version == version) return {};
   }

@@ -15,7 +15,7 @@ class Committer {
       : map_(map), head_(head), notify_(std::move(notify)) {}
 
   Status commit(Keyspace& keys);
-  /// The same for a client's command. If that has grown the group beyond maxmemory, as much is evicted.
+  /// The same for a client's command. If that has grown the group beyond maxmemory, a little more is evicted.
   Status commit_within_limit(Keyspace& keys);
   /// Evicts those that have not changed since they were chosen, until the group has eviction::low_bytes().
   Status evict(const proto::Victims& victims, uint64_t now_ms);

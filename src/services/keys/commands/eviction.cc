@@ -74,6 +74,11 @@ uint64_t evictable_keys(const Head& head) {
   return sum_of(head, head.settings.evicts_only_expiring() ? &Head::Database::expiring : &Head::Database::keys);
 }
 
+uint64_t keys_in_bytes(const Head& head, uint64_t bytes) {
+  const uint64_t bytes_each = head.stored_bytes / std::max<uint64_t>(sum_of(head, &Head::Database::keys), 1);
+  return bytes / (bytes_each + 1);
+}
+
 Status check_room(Keyspace& keys, std::span<const BytesView> arguments) {
   const uint64_t bytes_max = keys.head.settings.bytes_max;
   // Making room for it would evict all other keys, and then the value itself.

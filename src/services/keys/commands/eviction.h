@@ -14,14 +14,12 @@ inline uint64_t low_bytes(const Settings& settings) { return settings.bytes_max 
 Result<uint64_t> used_bytes(Keyspace& keys);
 /// The keys that the policy may evict.
 uint64_t evictable_keys(const Head& head);
+/// How many keys of the average size take so many bytes.
+uint64_t keys_in_bytes(const Head& head, uint64_t bytes);
 /// For a command that needs room. Errors: no_space, where the group is full and nothing can be evicted.
 Status check_room(Keyspace& keys, std::span<const BytesView> arguments);
 
-/// Where the next sample begins. It goes round all keys.
-struct Hand {
-  uint32_t database = 0;
-  uint64_t order = 0;
-};
+using Hand = Head::Hand;
 /// At most so many, the best first, from a sample of five times as many. Without `uses`, which not all replicas agree
 /// on, the keys that were written longest ago are chosen.
 Result<proto::Victims> choose(Keyspace& keys, size_t count, Hand& hand, const KeyUses* uses);

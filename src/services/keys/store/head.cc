@@ -17,6 +17,8 @@ static void write_settings(ByteWriter& out, const Head& head) {
   out.varint(settings.expiry_held_until_ms);
   out.varint(head.stored_bytes);
   out.sized(head.uncounted_from);
+  out.u8(static_cast<uint8_t>(head.hand.database));
+  out.varint(head.hand.order);
 }
 
 static void read_settings(ByteReader& in, Head& head) {
@@ -29,7 +31,8 @@ static void read_settings(ByteReader& in, Head& head) {
                    .expiry_held_until_ms = in.varint()};
   head.stored_bytes = in.varint();
   head.uncounted_from = in.sized();
-  if (head.settings.policy > EvictionPolicy::volatile_ttl) in.fail();
+  head.hand = {.database = in.u8(), .order = in.varint()};
+  if (head.settings.policy > EvictionPolicy::volatile_ttl || head.hand.database >= databases) in.fail();
 }
 
 Bytes Head::encode() const {

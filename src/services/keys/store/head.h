@@ -22,6 +22,12 @@ struct Head {
     uint64_t created = 0, replaced = 0;
   };
 
+  /// Where the next sample for eviction begins. It goes round all keys.
+  struct Hand {
+    uint32_t database = 0;
+    uint64_t order = 0;
+  };
+
   /// Rises with every change. It gives versions to keys, and numbers to trees and spaces.
   uint64_t version = 0;
   /// No key or field expires before this millisecond. 0: none expires.
@@ -34,6 +40,8 @@ struct Head {
   uint64_t stored_bytes = 0;
   /// The key of the map from which `stored_bytes` lacks them. Empty: all are counted.
   Bytes uncounted_from{};
+  /// While there is a maxmemory: of the commands that evict for themselves. The leader has another one.
+  Hand hand{};
 
   bool has_garbage() const { return garbage_first != garbage_end; }
   Bytes encode() const;

@@ -265,6 +265,7 @@ Status Keyspace::configure(const Settings& settings) {
   const bool was_counted = std::exchange(head.settings, settings).bytes_max != 0;
   if (was_counted && settings.bytes_max != 0) return {};
   head.stored_bytes = 0;
+  head.hand = {};
   head.uncounted_from = settings.bytes_max != 0 ? layout::counted_from : "";
   return count_some_bytes();
 }
