@@ -13,6 +13,7 @@ Status check_length(uint64_t length) {
 
 Status answer_value(Call& call, Key& key) {
   if (!key.exists()) return call.answer_bulk(std::nullopt);
+  if (const std::optional<BytesView> text = key.short_text()) return call.answer_bulk(text);
   if (call.caller.is_unlogged) TRY_STATUS(call.budget().expect_reply(key.length()));
   TRY(const Bytes value, key.read());
   return call.answer_bulk(value);
@@ -57,7 +58,7 @@ struct ExpiryOption {
 };
 
 Status get(Call& call) {
-  TRY(Key key, call.key(Type::string));
+  TRY(Key && key, call.key(Type::string));
   return answer_value(call, key);
 }
 
@@ -73,7 +74,7 @@ Status set(Call& call) {
   }
   if ((if_absent && if_present) || (keeps_expiry && expiry.unit_ms != 0)) return syntax_error();
   TRY(const uint64_t expiry_ms, expiry.time_ms(call));
-  TRY(Key key, answers_old ? call.open(name, Type::string) : call.open(name));
+  TRY(Key && key, answers_old ? call.open(name, Type::string) : call.open(name));
   if (answers_old) TRY_STATUS(answer_value(call, key));
   if (key.exists() ? if_absent : if_present) return answers_old ? Status() : call.answer_bulk(std::nullopt);
   TRY_STATUS(overwrite(key, value, keeps_expiry ? key.expiry_ms : expiry_ms));

@@ -17,6 +17,8 @@ constexpr Duration redirect_limit = 500ms;
 
 bool goes_through_log(const Command& command) { return command.has(flag::writes | flag::logged); }
 
+Task<Status> ended_with(Status status) { co_return status; }
+
 std::unexpected<Error> unknown_command(Arguments arguments) {
   constexpr size_t shown_bytes = 128;
   std::string shown;
@@ -243,12 +245,13 @@ Status Client::check_state(const Command& command) const {
   return {};
 }
 
-/// Answers the first request, and maybe some behind it. After an error it has answered none.
+/// Answers the first request, and maybe some behind it. After an error it has answered none. It is no coroutine, which
+/// saves most requests a frame.
 Task<Status> Client::take_first() {
   // A page of another site can make a browser send a form here, whose body would be read as commands.
   if (is_word(arguments_[0], "post") || is_word(arguments_[0], "host:")) {
     link.close();
-    co_return Status();
+    return ended_with({});
   }
   const local::LocalCommand* local = nullptr;
   const Command* command = find_on_port(local);
@@ -258,31 +261,35 @@ Task<Status> Client::take_first() {
   if (admitted) commands_.push_back(command);
   if (admitted && transaction && !command->has(local::is_not_queued)) {
     admitted = enqueue(*command, arguments_);
-    if (admitted) co_return admitted;
+    if (admitted) return ended_with({});
   }
   if (!admitted && transaction && is_word(arguments_[0], "exec")) {
     end_transaction();
-    co_return refuse("EXECABORT Transaction discarded because of: {}", admitted.error().message);
+    return ended_with(refuse("EXECABORT Transaction discarded because of: {}", admitted.error().message));
   }
   if (!admitted && transaction) transaction->has_error = true;
-  CO_TRY_STATUS(admitted);
+  if (!admitted) return ended_with(std::move(admitted));
   last_command = command->name;
 
-  if (local == nullptr && !is_cluster) co_return co_await run_batch(standalone_group, *command);
+  if (local == nullptr && !is_cluster) return run_batch(standalone_group, *command);
+  return run_local_or_sharded(*command, local);
+}
+
+Task<Status> Client::run_local_or_sharded(const Command& command, const local::LocalCommand* local) {
   if (local == nullptr) {
-    const std::vector<BytesView> keys = command->keys_in(arguments_);
-    if (command->name == "spublish") co_return co_await run_batch(standalone_group, *command);
+    const std::vector<BytesView> keys = command.keys_in(arguments_);
+    if (command.name == "spublish") co_return co_await run_batch(standalone_group, command);
     if (!keys.empty()) {
       CO_TRY(const uint32_t slot, common_slot(keys));
       CO_TRY(const uint32_t group, co_await find_group(slot));
-      co_return co_await run_batch(group, *command);
+      co_return co_await run_batch(group, command);
     }
   }
   Bytes bytes;
   local::Request request(*this, arguments_, bytes);
-  CO_TRY_STATUS(co_await (local != nullptr ? local->run(request) : local::run_in_all_slots(request, *command)));
+  CO_TRY_STATUS(co_await (local != nullptr ? local->run(request) : local::run_in_all_slots(request, command)));
   const bool has_failed = bytes.starts_with('-');
-  answer(std::move(bytes), 1, has_failed, command->has(flag::blocks) ? std::nullopt : std::optional(active_at));
+  answer(std::move(bytes), 1, has_failed, command.has(flag::blocks) ? std::nullopt : std::optional(active_at));
   co_return Status();
 }
 

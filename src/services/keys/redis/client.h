@@ -91,6 +91,7 @@ class Client final : public Subscriber {
  private:
   Task<Result<OutcomePtr>> complete(uint32_t group, const Calls& calls, OutcomePtr outcome);
   Task<Status> take_first();
+  Task<Status> run_local_or_sharded(const Command& command, const local::LocalCommand* local);
   const Command* find_on_port(const local::LocalCommand*& local) const;
   Status check_state(const Command& command) const;
   Status enqueue(const Command& command, Arguments arguments);

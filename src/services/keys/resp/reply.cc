@@ -16,7 +16,7 @@ void Reply::head(char type, int64_t number) {
   char* end = std::to_chars(text + 1, std::end(text), number).ptr;
   *end++ = '\r';
   *end++ = '\n';
-  out_.append(text, end);
+  out_.append(text, static_cast<size_t>(end - text));
 }
 
 void Reply::line(char type, BytesView text) {
@@ -35,7 +35,8 @@ void Reply::sized(char type, BytesView prefix, BytesView bytes) {
   }
   // The line's end would otherwise cause a second copy of a large value.
   if (bytes.size() > out_.capacity()) out_.reserve(out_.size() + prefix.size() + bytes.size() + 2);
-  out_.append(prefix).append(bytes).append("\r\n");
+  if (!prefix.empty()) out_.append(prefix);
+  out_.append(bytes).append("\r\n");
 }
 
 void Reply::bulk(BytesView bytes) { sized('$', {}, bytes); }

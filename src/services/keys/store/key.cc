@@ -32,6 +32,11 @@ BytesView name_of(Type type) {
 Key::Key(Keyspace& keyspace, uint32_t database, BytesView name)
     : members(keyspace.draft, keyspace.head.version), keyspace_(&keyspace), database_(database), name_(name) {}
 
+Bytes Key::record_key(uint64_t space) {
+  if (!order_) order_ = layout::order_of(name_);
+  return layout::record(space, *order_, name_);
+}
+
 // A record is the type in one byte; version, expiry and count as varints; and the string or the root of the tree.
 // With has_expiring_fields, three more varints precede the count: first_field_ms, last_field_ms and expiring_fields.
 

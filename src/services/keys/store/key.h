@@ -20,6 +20,9 @@ class Key {
   /// A longer string lies in the tree, in chunks of this size. Missing bytes there are zeros.
   static constexpr uint64_t chunk_bytes = 16 << 10;
 
+  /// For Keyspace, which constructs it inside a Result.
+  Key(Keyspace& keyspace, uint32_t database, BytesView name);
+
   /// When it was opened or last saved.
   bool exists() const { return stored_.type != Type::none; }
   BytesView name() const { return name_; }
@@ -40,6 +43,8 @@ class Key {
   // Of a string, and of the text of a JSON document.
 
   uint64_t length() const { return is_chunked() ? count : text_.size(); }
+  /// All of it without a copy, until it changes. None if it lies in chunks.
+  std::optional<BytesView> short_text() const { return is_chunked() ? std::nullopt : std::optional<BytesView>(text_); }
   /// Fewer bytes at its end.
   Result<Bytes> read(uint64_t offset = 0, uint64_t size = UINT64_MAX);
   /// Extends it with zeros as far as needed.
@@ -82,7 +87,7 @@ class Key {
     static Stored read(ByteReader& in);
   };
 
-  Key(Keyspace& keyspace, uint32_t database, BytesView name);
+  Bytes record_key(uint64_t space);
   Status load(BytesView record);
   Result<Bytes> encode();
   Status take_value(Key& source);
@@ -95,6 +100,7 @@ class Key {
   Keyspace* keyspace_;
   uint32_t database_;
   Bytes name_;
+  std::optional<uint64_t> order_;  // layout::order_of(name_), once it was needed
   Stored stored_;
   Bytes text_;  // of a string that is not in chunks
 };

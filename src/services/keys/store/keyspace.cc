@@ -65,27 +65,31 @@ Result<Key> Keyspace::load(uint32_t database, BytesView name, BytesView record) 
 Result<Key> Keyspace::open(uint32_t database, BytesView name) {
   if (name.size() > key_bytes_max)
     return fail(ErrorCode::too_large, "a key has at most {} bytes; nothing was changed", key_bytes_max);
-  const Head::Database& stored = head.databases[database];
+  // Moving a Key costs as much as finding its record, so both open() return the one object that is constructed here.
+  Result<Key> key(std::in_place, *this, database, name);
+  if (Status fetched = fetch(*key); !fetched) key = fail(std::move(fetched).error());
+  return key;
+}
+
+Status Keyspace::fetch(Key& key) {
+  const Head::Database& stored = head.databases[key.database_];
   spend_work(2);  // the budget is not charged in an empty database
-  const bool is_counted = is_read && database < databases;
+  const bool is_counted = is_read && key.database_ < databases;
   counts.misses += is_counted;
-  if (stored.keys == 0) return Key(*this, database, name);
-  TRY(const std::optional<Bytes> record, draft.get(layout::record(stored.space, name)));
-  if (!record) return Key(*this, database, name);
-  TRY(Key key, load(database, name, *record));
-  if (has_passed(key.expiry_ms)) {
-    TRY_STATUS(remove_as_expired(key));
-    return key;
-  }
+  if (stored.keys == 0) return {};
+  TRY(const std::optional<Bytes> record, draft.get(key.record_key(stored.space)));
+  if (!record) return {};
+  TRY_STATUS(key.load(*record));
+  if (has_passed(key.expiry_ms)) return remove_as_expired(key);
   if (has_passed(key.stored_.first_field_ms)) [[unlikely]] {
     if (has_passed(key.stored_.last_field_ms)) TRY_STATUS(key.reset(Type::hash));
     TRY_STATUS(remove_expired_fields(key, opened_fields_work));
-    if (!key.exists()) return key;
+    if (!key.exists()) return {};
   }
   counts.misses -= is_counted;
   counts.hits += is_counted;
   if (uses != nullptr) note_use(key);
-  return key;
+  return {};
 }
 
 void Keyspace::note_use(const Key& key) {
@@ -132,9 +136,9 @@ Status Keyspace::note_change(const Key& key) {
 }
 
 Result<Key> Keyspace::open(uint32_t database, BytesView name, Type type) {
-  TRY(Key key, open(database, name));
-  if (key.exists() && key.type != type) return wrong_type();
-  key.type = type;
+  Result<Key> key = open(database, name);
+  if (key && key->exists() && key->type != type) key = wrong_type();
+  if (key) key->type = type;
   return key;
 }
 
@@ -180,7 +184,7 @@ Status Keyspace::store(Key& key) {
     Bytes deleted;
     ByteWriter(deleted).varint(version);
     TRY_STATUS(draft.put(layout::deletion(stored.space, key.name_), std::move(deleted)));
-    return draft.put(layout::record(stored.space, key.name_), std::nullopt);
+    return draft.put(key.record_key(stored.space), std::nullopt);
   }
   if (!key.exists()) {
     ++stored.keys;
@@ -189,7 +193,7 @@ Status Keyspace::store(Key& key) {
   }
   key.stored_ = after;
   TRY(Bytes record, key.encode());
-  return draft.put(layout::record(stored.space, key.name_), std::move(record));
+  return draft.put(key.record_key(stored.space), std::move(record));
 }
 
 Status Keyspace::add_garbage(BytesView prefix) {

@@ -107,6 +107,7 @@ class Keyspace {
  private:
   friend class Key;
 
+  Status fetch(Key& key);
   Status store(Key& key);
   Status note_change(const Key& key);
   void note_use(const Key& key);

@@ -38,7 +38,8 @@ inline Bytes head() { return of('h'); }
 /// While a backup replaces the map: this key, the restore's token, and the head's version before the restore.
 inline Bytes restoring() { return of('r'); }
 /// A Redis key's record (key.h). A space holds the keys of one database until that is flushed.
-inline Bytes record(uint64_t space, BytesView name) { return of('k', {space, order_of(name)}, name); }
+inline Bytes record(uint64_t space, uint64_t order, BytesView name) { return of('k', {space, order}, name); }
+inline Bytes record(uint64_t space, BytesView name) { return record(space, order_of(name), name); }
 inline Bytes records(uint64_t space) { return of('k', {space}); }
 inline Bytes records_from(uint64_t space, uint64_t order) { return of('k', {space, order}); }
 /// A page of a tree, or a long value (tree.h).
