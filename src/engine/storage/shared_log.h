@@ -1,6 +1,8 @@
 // The node's write-ahead log, as an owner uses it that is no consensus group.
 #pragma once
 
+#include <functional>
+
 #include "engine/ports/callback.h"
 #include "engine/runtime/task.h"
 #include "engine/storage/position.h"
@@ -37,6 +39,9 @@ class SharedLog {
   virtual size_t segments() const = 0;
   /// Whether the owner must release records before the oldest segment can go.
   virtual bool holds_oldest(ShardId owner) const = 0;
+  /// Calls the listener whenever a segment has begun, for as long as the log is written. An owner that writes nothing
+  /// learns so that it may hold the oldest one.
+  virtual void on_new_segment(std::function<void()> listener) = 0;
 
  protected:
   ~SharedLog() = default;

@@ -27,8 +27,17 @@ std::string WriteAheadLog::path_of(Position base) const {
   return fmt::format("{}/{:016x}.wal", options_.directory, base.value);
 }
 
+uint64_t WriteAheadLog::segment_bytes() const {
+  const uint64_t limit = segment_limit_bytes_ ? segment_limit_bytes_() : 0;
+  return limit == 0 ? options_.segment_bytes : std::min(limit, options_.segment_bytes);
+}
+
+void WriteAheadLog::on_new_segment(std::function<void()> listener) {
+  segment_listeners_.push_back(std::move(listener));
+}
+
 bool WriteAheadLog::worth_keeping(uint64_t bytes, size_t other_files) const {
-  return other_files < files_most && bytes >= options_.segment_bytes / 2;
+  return other_files < files_most && bytes >= segment_bytes() / 2;
 }
 
 Status WriteAheadLog::refusal() const {
@@ -74,7 +83,7 @@ WriteAheadLog::Batch& WriteAheadLog::batch_for(uint64_t bytes) {
   if (joins_last_batch(bytes)) return pending_.back();
   const Segment& last = segments_.back();
   const bool has_records = next_.value > last.base.value + segment_header_bytes;
-  const bool full = next_.value + mark_bytes + bytes > last.base.value + options_.segment_bytes;
+  const bool full = next_.value + mark_bytes + bytes > last.base.value + segment_bytes();
   return open_batch(has_records && full);
 }
 
@@ -254,16 +263,18 @@ Task<Status> WriteAheadLog::create_segment(SegmentHeader header) {
   created_ = header.base;
   stored_ = durable_ = {header.base.value + segment_header_bytes};
   released_.wake_all();
+  for (const auto& listener : segment_listeners_) listener();
   co_return Status();
 }
 
 /// Started behind the sync, so that no writer waits for it. A sync of bytes that lie in what was reserved has no new
 /// file size to make durable.
 void WriteAheadLog::reserve_ahead(uint64_t batch_bytes) {
-  const uint64_t step = std::min(reserve_max, options_.segment_bytes / 8), end = file_->size();
-  if (batch_bytes > reserving_batch_max || end >= options_.segment_bytes) return;
-  if (reserved_ >= std::min(end + step / 2, options_.segment_bytes)) return;
-  reserved_ = std::min(end + step, options_.segment_bytes);
+  const uint64_t full = segment_bytes();
+  const uint64_t step = std::min(reserve_max, full / 8), end = file_->size();
+  if (batch_bytes > reserving_batch_max || end >= full) return;
+  if (reserved_ >= std::min(end + step / 2, full)) return;
+  reserved_ = std::min(end + step, full);
   file_->reserve(reserved_ - end);
 }
 
@@ -392,6 +403,19 @@ Task<Status> WriteAheadLog::give_up_oldest() {
   if (gone && keeps) spares_.push_back(std::move(spare));
   segments_.pop_front();
   if (read_base_ == base) read_file_ = nullptr;
+  if (has_short_segments()) CO_TRY_STATUS(co_await remove_long_spares());
+  co_return Status();
+}
+
+/// By the sizes of the files, which may exceed those of the segments that they held last.
+Task<Status> WriteAheadLog::remove_long_spares() {
+  CO_TRY(const auto files, co_await list(disk_, options_.directory));
+  for (const DirectoryEntry& file : files) {
+    if (file.size <= 2 * segment_bytes()) continue;
+    const std::string path = options_.directory + "/" + file.name;
+    const bool is_spare = std::erase_if(spares_, [&](const Spare& spare) { return spare.path == path; }) > 0;
+    if (is_spare) CO_TRY_STATUS(co_await remove(disk_, path));
+  }
   co_return Status();
 }
 

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -98,6 +99,10 @@ class WriteAheadLog final : public SharedLog {
   /// Bytes of all segments, and how many there are.
   uint64_t stored_bytes() const;
   size_t segments() const override { return segments_.size(); }
+  void on_new_segment(std::function<void()> listener) override;
+  /// Segments are shorter than Options::segment_bytes while `limit_bytes` gives less, and more than 0.
+  void limit_segments(std::function<uint64_t()> limit_bytes) { segment_limit_bytes_ = std::move(limit_bytes); }
+  bool has_short_segments() const { return segment_bytes() < options_.segment_bytes; }
 
   /// Re-reads everything that is durable, sealed segments and the current one, and reports what is damaged: the first
   /// place in each segment. Errors: io.
@@ -149,6 +154,7 @@ class WriteAheadLog final : public SharedLog {
   WriteAheadLog(Disk& disk, Executor& executor, Options options);
   std::string path_of(Position base) const;
   Status refusal() const;
+  uint64_t segment_bytes() const;
   Position end_of(size_t index) const;
   Batch& batch_for(uint64_t bytes);
   bool joins_last_batch(uint64_t bytes) const;
@@ -166,6 +172,7 @@ class WriteAheadLog final : public SharedLog {
   bool worth_keeping(uint64_t bytes, size_t other_files) const;
   Task<void> give_up_released();
   Task<Status> give_up_oldest();
+  Task<Status> remove_long_spares();
   Batch& batch_of(Position position);
   void fail_pending();
   void call_later(Callback<void> done, bool reached);
@@ -202,6 +209,8 @@ class WriteAheadLog final : public SharedLog {
   Position read_base_;  // the segment that read_file_ is
   std::shared_ptr<File> read_file_;
   WaitQueue work_, room_, released_, idle_, unmarked_;
+  std::function<uint64_t()> segment_limit_bytes_;
+  std::vector<std::function<void()>> segment_listeners_;
   TaskGroup tasks_;
 };
 

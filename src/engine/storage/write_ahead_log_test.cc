@@ -428,6 +428,31 @@ TEST(WriteAheadLog, ASegmentOverwritesOneThatWasGivenUp) {
   }
 }
 
+TEST(WriteAheadLog, ALimitShortensSegmentsAndRemovesTheLongFiles) {
+  TestRig rig;
+  std::vector<Copy> replayed;
+  Position last;
+  auto body = [&]() -> Task<void> {
+    auto log = must(co_await open_log(rig, replayed, {.segment_bytes = 32 << 10}));
+    uint64_t limit_bytes = 0;
+    size_t begun = 0;
+    log->limit_segments([&] { return limit_bytes; });
+    log->on_new_segment([&] { ++begun; });
+    // The limit begins with a long file that holds a short segment.
+    while (begun < 20) {
+      if (begun == 4) limit_bytes = 2048;
+      last = must(co_await log->append_durably(ShardId{1}, 1, Bytes(200, 'x')));
+      if (begun >= 3) log->release(ShardId{1}, last);
+    }
+    for (const auto& file : must(rig.files().list("wal"))) EXPECT_LE(file.size, limit_bytes) << file.name;
+  };
+  rig.run(body());
+  rig.crash_and_restart(sim::Crash::power);
+  auto again = [&]() -> Task<void> { must(co_await open_log(rig, replayed)); };
+  rig.run(again());
+  EXPECT_EQ(replayed.back().position, last);
+}
+
 TEST(WriteAheadLog, SegmentsThatWereGivenUpTogetherAreAllWrittenOver) {
   TestRig rig;
   std::vector<Copy> replayed;
