@@ -73,6 +73,9 @@ Task<Status> Replica::start(SharedLog& wal) {
     CO_TRY_STATUS(co_await store_.flush());
   }
   wal_ = &wal;
+  wal_->on_new_segment([this] {
+    if (wants_flush()) work_.wake_all();
+  });
   tasks_.spawn(keep_short());
   co_return Status{};
 }
