@@ -18,6 +18,7 @@ import pika  # type: ignore
 import proton  # type: ignore
 import proton.utils  # type: ignore
 import psycopg
+import redis  # type: ignore
 
 from harness import System, output
 from nexmark import COLUMNS, QUERIES, Generator, count_of
@@ -137,6 +138,81 @@ def redis_commands(count: int, *arguments: object) -> Load:
                       "-n", target.scaled(count), *arguments)
         return target.scaled(count) * (len(told.splitlines()) - 1)
     return load
+
+
+def connect_redis(target: Target) -> Any:
+    return redis.Redis(*target.host_and_port("redis"), socket_timeout=PATIENCE_S)
+
+
+def redis_lines(count: int, *lines: str) -> Load:
+    """Each command so many times. `#` stands for a random number of twelve digits."""
+    loads = [redis_commands(count, *line.replace("#", "__rand_int__").split()) for line in lines]
+    return lambda target: sum(load(target) for load in loads)
+
+
+def full_cache(target: Target) -> int:
+    """The leader evicts for single commands, and long pipelines evict for themselves. It removes all keys."""
+    client, many_keys = connect_redis(target), ("-r", 100_000, "-d", 1000)
+    client.flushall()
+    operations = 0
+    for policy in "allkeys-lru", "allkeys-lfu", "volatile-ttl":
+        client.execute_command("CONFIG", "SET", "maxmemory", target.scaled(2 << 20), "maxmemory-policy", policy)
+        for depth in 1, 100:
+            writes = redis_commands(5_000, *many_keys, "-P", depth, "SET", "key:__rand_int__", "x" * 1000, "EX", 600)
+            operations += writes(target)
+        operations += redis_commands(5_000, *many_keys, "-t", "get")(target)
+    client.execute_command("CONFIG", "SET", "maxmemory", 0, "maxmemory-policy", "noeviction")
+    return operations
+
+
+def keyspace_events(target: Target) -> int:
+    client = connect_redis(target)
+    client.config_set("notify-keyspace-events", "KEA")
+    with client.pubsub() as subscriber:
+        subscriber.psubscribe("__keyevent@0__:*set")
+        assert subscriber.get_message(timeout=PATIENCE_S)
+        count = redis_lines(5_000, "SET session:# x EX 600", "HSET fields:# name #")(target)
+        for _ in range(count):
+            assert subscriber.get_message(timeout=PATIENCE_S)
+    client.config_set("notify-keyspace-events", "")
+    return count
+
+
+def tracked_keys(target: Target) -> int:
+    client, count = connect_redis(target), target.scaled(3000)
+    with connect_redis(target).pubsub() as subscriber:
+        subscriber.execute_command("CLIENT", "ID")
+        client.execute_command("CLIENT", "TRACKING", "ON", "REDIRECT", subscriber.parse_response())
+        subscriber.subscribe("__redis__:invalidate")
+        assert subscriber.get_message(timeout=PATIENCE_S)
+        for number in range(count):
+            client.get(f"tracked:{number}")
+            client.set(f"tracked:{number}", "x")
+            assert subscriber.get_message(timeout=PATIENCE_S)
+        client.execute_command("CLIENT", "TRACKING", "OFF")
+    return count
+
+
+def large_values(target: Target) -> int:
+    client, name, mib = connect_redis(target), next(NAMES), target.scaled(40)
+    value = os.urandom(mib << 20)
+    assert client.set(name, value) and client.get(name) == value and client.delete(name)
+    assert client.rpush(name, value) and client.lpop(name) == value
+    return 2 * mib
+
+
+def export_and_import_keys(target: Target) -> int:
+    """It removes all other keys."""
+    client, file = connect_redis(target), target.scratch().with_suffix(".rdb")
+    client.flushall()
+    redis_lines(3_000, "SET text:#:# #", "HSET hash:# # #", "RPUSH list:# #", "SADD set:# #", "ZADD ranks:# # #",
+                "XADD stream:# * number #", "DUMP hash:#")(target)
+    for _ in range(2):
+        target.command("keys", "export", file)
+        client.flushall()
+        target.command("keys", "import", file)
+        file.unlink()
+    return 2 * int(client.dbsize())
 
 
 def znodes(target: Target) -> int:
@@ -473,6 +549,17 @@ LOADS: dict[str, Load] = {
     "collections": redis_commands(5_000, "-t", "incr,lpush,rpush,lpop,rpop,sadd,hset,spop,zadd,zpopmin,lrange_100,mset"),
     "xadd": redis_commands(20_000, "XADD", "events", "MAXLEN", "~", 1000, "*", "number", "__rand_int__"),
     "large-commands": large_commands,
+    "json": redis_lines(3_000, 'JSON.SET cart $ {"user":"#","total":1.5,"items":[{"id":1},{"id":2}]}', "JSON.GET cart",
+                        "JSON.GET cart $.items[?(@.id>1)]", "JSON.NUMINCRBY cart $.total 1", 'JSON.SET cart $.user "#"'),
+    "geo": redis_lines(2_000, "GEOADD places #e-2 #e-2 place:#", "GEOPOS places place:#", "GEODIST places place:# place:#",
+                       "GEOSEARCH places FROMLONLAT 5 5 BYRADIUS 100 km ASC WITHDIST"),
+    "hyperloglog": redis_lines(3_000, "PFADD few:# #", "PFADD many #:# #:#", "PFCOUNT few:#", "PFMERGE many few:#"),
+    "expiring-fields": redis_lines(3_000, "HSETEX tokens PX 500 FIELDS 1 # x", "HPEXPIRE tokens 100 FIELDS 1 #"),
+    "large-values": large_values,
+    "key-events": keyspace_events,
+    "tracking": tracked_keys,
+    "cache": full_cache,
+    "move-keys": export_and_import_keys,
     "znodes": znodes,
     "batches": records("batches", 16 << 10),
     "keyed": records("keyed", 50),
