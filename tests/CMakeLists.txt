@@ -98,9 +98,10 @@ python_test(queues.backlog 100 queues tests/queues/test_queue_faults.py -k writt
 set_tests_properties(queues.backlog PROPERTIES RUN_SERIAL ON)
 python_test(keys.clients 300 keys tests/keys --ignore tests/keys/test_redis.py --ignore tests/keys/test_redis_faults.py
             --ignore tests/keys/test_zookeeper.py --ignore tests/keys/test_redis_cache.py
-            --ignore tests/keys/test_keys_move.py)
+            --ignore tests/keys/test_keys_move.py --ignore tests/keys/test_redis_disk.py)
 python_test(keys.move 400 keys tests/keys/test_keys_move.py)
 python_test(keys.cache 300 keys tests/keys/test_redis_cache.py)
+python_test(keys.disk 600 keys tests/keys/test_redis_disk.py -m "not long")
 python_test(keys.faults 200 keys tests/keys/test_redis_faults.py -m "not long" -k "not hot_one")
 # A shard is hot by its share of a processor.
 python_test(keys.hot_shard 100 keys tests/keys/test_redis_faults.py -k hot_one)

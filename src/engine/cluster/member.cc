@@ -183,6 +183,9 @@ Task<Status> Member::open(OtherOwners others) {
     return other != others.end() ? other->second(record) : host.replay(record);
   };
   CO_TRY(wal_, co_await WriteAheadLog::open(ports.disk, ports.executor, wal_options, replay));
+  // The log has about six segments under load.
+  constexpr uint64_t segments_per_cache = 16;
+  wal_->limit_segments([this] { return state_->cache_bytes() / segments_per_cache; });
   host.start(*wal_);
   group_client_ =
       std::make_unique<GroupClient>(ports.executor, ports.random, rpc, cluster, liveness, host, options.defects);

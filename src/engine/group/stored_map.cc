@@ -208,6 +208,11 @@ bool StoredMap::must_wait(size_t entry_bytes) const {
   return store_.behind() && unflushed_bytes() + entry_bytes > light_writer_bytes_max;
 }
 
+bool StoredMap::awaits_compaction(size_t entry_bytes) const {
+  if (!store_.compaction_lags()) return false;
+  return static_cast<uint64_t>(held_bytes_) + unflushed_bytes() + entry_bytes > light_writer_bytes_max;
+}
+
 /// Everything of these generations and those between them.
 void StoredMap::remove(uint32_t from, uint32_t to) {
   KeyValueStore::Batch batch;

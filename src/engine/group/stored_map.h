@@ -70,6 +70,9 @@ class StoredMap final : public OrderedMap {
   /// Whether an entry of this size should wait for the store's flush. A group that writes little never waits, so that
   /// leases and sessions do not depend on the load of other groups.
   bool must_wait(size_t entry_bytes) const;
+  /// The same while StateStore::compaction_lags(). Only for proposals: reads would wait for an entry that is not
+  /// applied.
+  bool awaits_compaction(size_t entry_bytes) const;
   /// Makes a checkpoint, and calls back when that is durable.
   void sync(Callback<void> done);
 

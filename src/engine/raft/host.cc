@@ -60,6 +60,10 @@ Status Host::replay(const Record& record) {
 void Host::start(WriteAheadLog& wal) {
   wal_ = &wal;
   next_tick_ = executor_.now() + options_.tick;
+  wal_->on_new_segment([this] {
+    // Many short segments would fill before the next regular look.
+    if (wal_->has_short_segments() && tidy_timer_.armed()) tidy_timer_.arm(executor_.now(), [this] { tidy(); });
+  });
   tidy();
 }
 
@@ -722,7 +726,8 @@ bool Host::must_wait(ShardId id, size_t bytes) const {
   const Group* group = find(id);
   if (group == nullptr || stopped()) return false;  // the proposal fails at once
   const StoredMap* map = group->machine.stored_map();
-  return group->raft->is_full() || (map != nullptr && map->must_wait(bytes));
+  if (group->raft->is_full()) return true;
+  return map != nullptr && (map->must_wait(bytes) || map->awaits_compaction(bytes));
 }
 
 Task<Status> Host::read_barrier(ShardId id) {

@@ -173,6 +173,11 @@ class KeyValueStore {
   void lend(uint64_t bytes);
   /// Many small files wait for compact(), because background_compaction is off.
   bool should_compact() const;
+  /// Compacts earlier and in smaller steps, so that so many live bytes take about twice as many of the disk. 0: as it
+  /// was opened. Needs background_compaction. One call at a time. Errors: io, no_space.
+  Task<Status> fit_to(uint64_t live_bytes);
+  /// More waits for compaction than fit_to() allows. It looks at all files' sizes in memory.
+  bool compaction_lags() const;
 
   struct BadFile {
     std::string file;  // relative to the disk's folder

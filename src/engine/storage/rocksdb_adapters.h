@@ -50,6 +50,7 @@ struct KeyValueStore::Engine {
   // of memory, as chance fills them.
   uint64_t active_bytes = 0, sealed_bytes = 0;
   uint64_t lent_bytes = 0;
+  uint64_t fitted_bytes = 0;                          // of fit_to()
   uint32_t cache_allowance = whole_memory_allowance;  // by which the block cache has its size
 
   ~Engine();

@@ -1,5 +1,7 @@
 #include "engine/storage/state_store.h"
 
+#include <bit>
+
 #include "engine/base/work.h"
 #include "engine/runtime/one_shot.h"
 
@@ -11,6 +13,10 @@ constexpr int deleted_pause_per_compaction_time = 10;
 /// A compaction of a large store takes minutes, and a change in parts does not wait so long.
 constexpr Duration parts_patience = 3s;
 constexpr uint64_t dead_blob_memtables_least = 8;
+/// Below the first size, a flush would exceed a level. The second keeps the sum of all limits from overflowing.
+constexpr uint64_t cache_bytes_least = 64 << 20, cache_limit_bytes_most = uint64_t{1} << 48;
+/// Writers wait at most so long for each flush, so that a slow disk makes no request time out.
+constexpr Duration compaction_patience = 2s, compaction_poll = 10ms;
 
 static DeletedRanges::BytesBetween bytes_between_in(const KeyValueStore& store) {
   return [&store](BytesView from, BytesView to) { return store.file_bytes_between(from, to); };
@@ -122,6 +128,30 @@ Task<void> StateStore::rewrite_blobs() {
   rewrites_blobs_ = false;
 }
 
+void StateStore::change_cache_limit(uint64_t before_bytes, uint64_t after_bytes) {
+  cache_limits_bytes_ -= std::min(before_bytes, cache_limit_bytes_most);
+  cache_limits_bytes_ += std::min(after_bytes, cache_limit_bytes_most);
+}
+
+uint64_t StateStore::cache_bytes() const {
+  return cache_limits_bytes_ == 0 ? 0 : std::max(cache_limits_bytes_, cache_bytes_least);
+}
+
+Task<void> StateStore::fit_to_caches() {
+  // Other groups may store far more than the caches, and would pay for small levels with many compactions.
+  const uint64_t live_bytes =
+      cache_bytes() == 0 ? 0 : std::max(cache_bytes(), std::bit_floor(store_->file_bytes() / 3));
+  // After an error the next flush tries again.
+  if (co_await store_->fit_to(live_bytes)) is_fitted_ = live_bytes != 0;
+  const Instant until = tasks_.executor().now() + compaction_patience;
+  while (store_->compaction_lags() && tasks_.executor().now() < until) {
+    compaction_lags_ = true;
+    co_await sleep_for(compaction_poll);
+  }
+  compaction_lags_ = false;
+  is_fitting_ = false;
+}
+
 void StateStore::start_flushing() {
   if (std::exchange(flushing_, true)) return;
   tasks_.spawn(flush());
@@ -140,6 +170,8 @@ Task<void> StateStore::flush() {
     --writers_;
     if (!flushed && !failure_) failure_ = flushed.error();
     if (flushed && has_many_dead_blobs() && !std::exchange(rewrites_blobs_, true)) tasks_.spawn(rewrite_blobs());
+    const bool needs_fitting = cache_bytes() != 0 || is_fitted_;
+    if (flushed && needs_fitting && !std::exchange(is_fitting_, true)) tasks_.spawn(fit_to_caches());
     for (auto& done : waiting) done(flushed);
   } while (!waiting_.empty() || (store_->should_flush() && !failure_));
   flushing_ = false;

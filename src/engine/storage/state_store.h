@@ -40,6 +40,13 @@ class StateStore {
   void count_held(int64_t bytes) { held_bytes_ += bytes; }
   bool holds_too_much() const { return std::cmp_greater(held_bytes_, 2 * store_->allowed_memtable_bytes()); }
 
+  /// Counts the limits of groups that are caches. The store keeps its files in proportion to their sum.
+  void change_cache_limit(uint64_t before_bytes, uint64_t after_bytes);
+  /// That sum, but at least the smallest size that the disk is fitted to. 0: no group is a cache.
+  uint64_t cache_bytes() const;
+  /// The files outgrow cache_bytes(): callers that propose many changes should wait.
+  bool compaction_lags() const { return compaction_lags_; }
+
   /// Lets a fiber apply one change as several batches, and give way between them: no flush holds only some of those up
   /// to end_parts(). `waits`: for a flush that runs. False: the change must be one batch.
   bool begin_parts(bool waits);
@@ -56,6 +63,7 @@ class StateStore {
   Task<void> compact_deleted();
   bool has_many_dead_blobs() const;
   Task<void> rewrite_blobs();
+  Task<void> fit_to_caches();
 
   std::unique_ptr<KeyValueStore> store_;
   std::vector<Callback<void>> waiting_;
@@ -68,6 +76,8 @@ class StateStore {
   WaitQueue parts_ended_;
   DeletedRanges deleted_;
   std::optional<Error> failure_;
+  uint64_t cache_limits_bytes_ = 0;
+  bool is_fitted_ = false, is_fitting_ = false, compaction_lags_ = false;
   TaskGroup tasks_;
 };
 

@@ -38,6 +38,7 @@ Machine::Machine(const Context& context, const Shared& shared)
     : GroupMachine(context),
       shared_(shared),
       defects_(context.defects),
+      store_(context.store),
       records_(map(), shared.cache),
       uses_(shared.uses_bytes / (context.number == standalone_group ? 1 : slot_groups)) {
   committer_.uses = &uses_;
@@ -50,7 +51,13 @@ Status Machine::load() {
   restoring_ = token ? layout::number_in(*token, 0) : 0;
   TRY(const std::optional<Bytes> head, records_.get(layout::head()));
   TRY(head_, head && !defects_.has(defect::forget_key_counts) ? Head::decode(*head) : Head());
+  report_limit();
   return {};
+}
+
+void Machine::report_limit() {
+  store_.change_cache_limit(reported_limit_bytes_, head_.settings.bytes_max);
+  reported_limit_bytes_ = head_.settings.bytes_max;
 }
 
 Status Machine::check_whole() const {
@@ -69,6 +76,7 @@ Status Machine::end_entry() {
   TRY_STATUS(committer_.invalidate_changed(entry_ms()));
   has_unsaved_head_ |= head_.version != version;
   const Settings& settings = head_.settings;
+  if (settings.bytes_max != reported_limit_bytes_) report_limit();
   if (settings.bytes_max != 0 && head_.stored_bytes > eviction::high_bytes(settings) &&
       eviction::evictable_keys(head_) > 0)
     shared_.on_nearly_full(number());

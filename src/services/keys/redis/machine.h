@@ -35,6 +35,7 @@ class Machine final : public GroupMachine {
   };
 
   Machine(const Context& context, const Shared& shared);
+  ~Machine() override { store_.change_cache_limit(reported_limit_bytes_, 0); }
 
   group::Activity activity() const override { return hot_keys_.activity(shared_.clock.now()); }
   bool gives_way() const override { return true; }
@@ -65,6 +66,7 @@ class Machine final : public GroupMachine {
   Result<Bytes> clear_some(BytesView from);
   Status commit(Keyspace& keys);
   Status save_head();
+  void report_limit();
   Status schedule_tidying();
   Result<Bytes> answer_reads(BytesView reads) const;
   Result<std::optional<Bytes>> answer_is_ready(BytesView calls) const;
@@ -74,7 +76,9 @@ class Machine final : public GroupMachine {
 
   const Shared shared_;
   const Defects& defects_;
-  CachedMap records_;  // in the place of map()
+  StateStore& store_;
+  uint64_t reported_limit_bytes_ = 0;  // the maxmemory that store_ counts
+  CachedMap records_;                  // in the place of map()
   Head head_;
   bool has_unsaved_head_ = false;
   uint64_t restoring_ = 0;  // the token of the restore that replaces the map
