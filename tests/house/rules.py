@@ -27,6 +27,7 @@ PURE = [
     r"services/log/(groups/(?!coordinator)\w+|transactions/(transaction|aborted_index)|kafka/fetch_sessions)",
     r"services/queues/((message|routing|store)/\w+|amqp/(wire|refusal)|admin/json|errors)",
     r"services/queues/(amqp1/(value|sections)|stomp/(frame|headers)|aws/(wire|envelope|filter_policy|queue_attributes))",
+    r"services/queues/aws/(allowed_hosts|delivery_policy)",
     r"services/queues/(openwire/(wire|commands|translation|dispatched)|broker/activemq_names)",
     r"services/keys/((resp|script|store|json|commands)/\w+|redis/hot_keys)",
     r"services/keys/zookeeper/(jute|wire|path|acl|records|change_log|draft|writes|reads|tree|watches|expiry)",

@@ -6,6 +6,7 @@
 #include "engine/runtime/slices.h"
 #include "services/queues/aws/envelope.h"
 #include "services/queues/aws/filter_policy.h"
+#include "services/queues/aws/http_subscriptions.h"
 #include "services/queues/aws/signature.h"
 #include "services/queues/aws/topics.h"
 #include "services/queues/store/policy.h"
@@ -20,27 +21,40 @@ constexpr size_t unlimited_queues_max = 16'384, room_checks_at_once = 64;
 
 struct Notification {
   std::string id{}, sequence_number{};
-  Bytes text{};  // for queues
+  Bytes text{};
+  std::map<BytesView, Bytes> texts_by_protocol{};  // of MessageStructure; other protocols get `text`
   std::optional<BytesView> subject{};
   proto::SqsEnvelope envelope{};
   Bytes deduplication_id{};  // for the queues, which may have other topics too
   size_t bytes = 0;
+
+  /// The subscription may be null.
+  const Bytes& text_for(const Binding* subscription) const {
+    const bool is_http = subscription != nullptr && is_http_subscription(*subscription);
+    const auto own =
+        texts_by_protocol.find(is_http ? sns_attribute(subscription->decoded_arguments, "Protocol") : "sqs");
+    return own != texts_by_protocol.end() ? own->second : text;
+  }
 };
 
 size_t message_bytes_max_of(const Topic& topic) {
   return topic_message_size(sns_attribute(topic.arguments, "MaximumMessageSize")).value_or(standard_topic_message_size);
 }
 
-Checked<Bytes> text_for_queues(const Parameters& entry) {
+Checked<void> read_texts(const Parameters& entry, Notification& notification) {
   const BytesView message = entry.text("Message").value_or("");
   if (message.empty()) return invalid_parameter("Empty message");
-  if (entry.text("MessageStructure") != "json") return Bytes(message);
+  notification.text = message;
+  if (entry.text("MessageStructure") != "json") return {};
   boost::system::error_code error;
   const json::value by_protocol = json::parse(message, error);
   if (!by_protocol.is_object()) return invalid_parameter("Message Structure - JSON message body failed to parse");
   const Parameters texts(by_protocol.get_object());
   if (!texts.text("default")) return invalid_parameter("Message Structure - No default entry in JSON message body");
-  return Bytes(texts.text("sqs").value_or(*texts.text("default")));
+  notification.text = *texts.text("default");
+  for (const BytesView protocol : {"sqs", "http", "https"})
+    if (const auto own = texts.text(protocol)) notification.texts_by_protocol[protocol] = *own;
+  return {};
 }
 
 Checked<void> read_ordering(const Parameters& entry, const Topic& topic, proto::SqsEnvelope& envelope) {
@@ -66,7 +80,7 @@ Checked<Notification> notification_in(const Call& call, const Parameters& entry,
   if (made.subject && (made.subject->empty() || !is_utf8(*made.subject) ||
                        count_characters(*made.subject) > subject_characters_max || made.subject->contains('\n')))
     return invalid_parameter("Subject");
-  TRY(made.text, text_for_queues(entry));
+  TRY_STATUS(read_texts(entry, made));
   if (!is_utf8(made.text)) return invalid_parameter("Message Reason: it is not UTF-8");
   TRY(*made.envelope.mutable_attributes(), attributes_in(entry.map("MessageAttributes"), true));
   made.bytes = entry.text("Message")->size() + bytes_of(made.envelope.attributes());
@@ -118,19 +132,20 @@ class FilterSubjects {
       }
       return attributes_->matches(policy.get_object());
     }
-    if (!has_parsed_body_) {
-      TRY(const json::value parsed, parse_filter_subject(notification_.text));
-      if (parsed.is_object()) body_.emplace(with_dots_nested(parsed).get_object());
-      has_parsed_body_ = true;
+    const Bytes& text = notification_.text_for(&subscription);
+    const bool is_parsed = bodies_.contains(&text);
+    std::optional<FilterSubject>& body = bodies_[&text];
+    if (!is_parsed) {
+      TRY(const json::value parsed, parse_filter_subject(text));
+      if (parsed.is_object()) body.emplace(with_dots_nested(parsed).get_object());
     }
-    return body_ && body_->matches(with_dots_nested(policy).get_object());
+    return body && body->matches(with_dots_nested(policy).get_object());
   }
 
  private:
   const Notification& notification_;
   std::optional<FilterSubject> attributes_;
-  std::optional<FilterSubject> body_;  // none if the body is no JSON object
-  bool has_parsed_body_ = false;
+  std::map<const Bytes*, std::optional<FilterSubject>> bodies_;  // by the text; none if that is no JSON object
 };
 
 /// A queue, and the notifications that it gets.
@@ -151,6 +166,8 @@ Checked<std::vector<Recipient>> recipients_of(const Call& call, const Topic& top
   std::vector<Recipient> recipients;
   for (const auto& [queue, id] : route(*host, topic.name, {&no_key, 1}, nullptr))
     recipients.push_back({.queue = queue_name(call.session.vhost(), queue, id), .subscription = subscriptions[queue]});
+  std::erase_if(recipients,
+                [](const Recipient& each) { return each.subscription != nullptr && is_pending(*each.subscription); });
   for (const Notification& notification : notifications) {
     FilterSubjects subjects(notification);
     for (Recipient& each : recipients) {
@@ -168,10 +185,10 @@ Bytes wrapped_in_json(const Call& call, const Notification& notification, const 
   if (!notification.sequence_number.empty()) body["SequenceNumber"] = notification.sequence_number;
   body["TopicArn"] = arn_of("sns", call.region, subscription.source);
   if (notification.subject) body["Subject"] = *notification.subject;
-  body["Message"] = notification.text;
+  body["Message"] = notification.text_for(&subscription);
   body["Timestamp"] = iso_time({notification.envelope.sent_us()}, true);
-  body["UnsubscribeURL"] =
-      fmt::format("{}/?Action=Unsubscribe&SubscriptionArn={}", call.origin, subscription_arn(call, subscription));
+  body["UnsubscribeURL"] = fmt::format("{}/?Action=Unsubscribe&SubscriptionArn={}", call.origin,
+                                       subscription_arn(call.region, subscription));
   json::object attributes;
   for (const auto& each : notification.envelope.attributes())
     attributes[each.name()] = json::object{
@@ -186,7 +203,7 @@ bool takes_raw_messages(const Recipient& recipient) {
 }
 
 Bytes body_for(const Call& call, const Notification& notification, const Recipient& recipient) {
-  if (takes_raw_messages(recipient)) return notification.text;
+  if (takes_raw_messages(recipient)) return notification.text_for(recipient.subscription);
   return wrapped_in_json(call, notification, *recipient.subscription);
 }
 
@@ -196,11 +213,13 @@ Bytes message_for(const Call& call, const Notification& notification, const Topi
   if (!takes_raw_messages(recipient)) envelope.clear_attributes();
   if (is_fifo(topic.name) && !is_fifo(queue)) envelope.clear_group();
   const Bytes body = body_for(call, notification, recipient);
+  const bool is_http = recipient.subscription != nullptr && is_http_subscription(*recipient.subscription);
   const Message message{.exchange = topic.name,
+                        .routing_key = is_http && !takes_raw_messages(recipient) ? notification_type : "",
                         .body = body,
                         .group = is_fifo(queue) ? BytesView(envelope.group()) : "",
                         .deduplication_id = notification.deduplication_id};
-  return encode_with_envelope(message, call.endpoint.new_uuid(), envelope);
+  return encode_with_envelope(message, is_http ? notification.id : call.endpoint.new_uuid(), envelope);
 }
 
 std::unexpected<Fault> refused_by_a_queue() {

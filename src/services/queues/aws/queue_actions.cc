@@ -5,6 +5,7 @@
 #include "engine/base/base64.h"
 #include "engine/base/utf8.h"
 #include "services/queues/aws/call.h"
+#include "services/queues/aws/http_subscriptions.h"
 
 namespace asterism::queues::aws {
 
@@ -137,7 +138,7 @@ Answer page_of_urls(const Call& call, const std::vector<Bytes>& names, std::stri
 Task<Answer> list_queues(Call& call) {
   const BytesView prefix = call.parameters.text("QueueNamePrefix").value_or("");
   CO_TRY(const auto names, co_await names_where(call, [prefix](const proto::Definition& each) {
-           return each.queue().name().starts_with(prefix);
+           return each.queue().name().starts_with(prefix) && !each.queue().name().starts_with(http_queue_prefix);
          }));
   co_return page_of_urls(call, names, "QueueUrls");
 }

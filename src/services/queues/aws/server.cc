@@ -69,11 +69,13 @@ Task<Answer> serve_action(Endpoint& endpoint, HttpRequest& http, Request& reques
   constexpr size_t large_request_bytes = 128 << 10;  // one such request is decoded in a turn of the loop
   if (http.body.size() >= large_request_bytes) co_await long_turn();
   CO_TRY_STATUS(request.decode(http));
-  if (is_from_foreign_page(http))
+  // An endpoint visits its SubscribeURL, whose token is the proof.
+  const bool has_own_proof = request.action == "ConfirmSubscription" && http.header("Authorization") == nullptr;
+  if (!has_own_proof && is_from_foreign_page(http))
     co_return std::unexpected(Error(ErrorCode::unauthorized, "Pages from elsewhere may not ask."));
   const Instant began = broker.context.executor.now();
   std::optional<Principal> user;
-  if (broker.context.logins != nullptr) {
+  if (broker.context.logins != nullptr && !has_own_proof) {
     CO_TRY(std::string role, signer_of(http, broker.context.access, endpoint.now()));
     if (!broker.limits.take(role, began)) co_return fault("ThrottlingException", "Rate exceeded");
     user.emplace(broker.context.access, std::move(role));

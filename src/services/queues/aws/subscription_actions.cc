@@ -2,7 +2,9 @@
 #include <boost/json.hpp>
 
 #include "engine/base/ascii.h"
+#include "engine/base/utf8.h"
 #include "services/queues/aws/filter_policy.h"
+#include "services/queues/aws/http_subscriptions.h"
 #include "services/queues/aws/topics.h"
 
 namespace asterism::queues::aws {
@@ -60,11 +62,15 @@ Checked<void> set_subscription_attributes(FieldTable& arguments,
 }
 
 json::object summary_of(const Call& call, const Binding& binding) {
-  return {{"SubscriptionArn", subscription_arn(call, binding)},
-          {"Owner", account},
-          {"Protocol", "sqs"},
-          {"Endpoint", arn_of("sqs", call.region, binding.destination)},
-          {"TopicArn", arn_of("sns", call.region, binding.source)}};
+  json::object summary{{"SubscriptionArn", subscription_arn(call.region, binding)},
+                       {"Owner", account},
+                       {"Protocol", "sqs"},
+                       {"Endpoint", arn_of("sqs", call.region, binding.destination)},
+                       {"TopicArn", arn_of("sns", call.region, binding.source)}};
+  if (is_http_subscription(binding))
+    for (const char* name : {"Protocol", "Endpoint"})
+      summary[name] = to_utf8(sns_attribute(binding.decoded_arguments, name));
+  return summary;
 }
 
 /// A binding that another protocol has made gets the bare messages.
@@ -78,37 +84,49 @@ json::object subscription_attributes(const Call& call, const Binding& binding) {
   return all;
 }
 
+Checked<Bytes> sqs_queue_for(const Call& call, BytesView topic) {
+  const std::optional<BytesView> queue = name_in_arn("sqs", call.parameters.text("Endpoint").value_or(""));
+  if (!queue) return invalid_parameter("SQS endpoint ARN");
+  if (is_fifo(*queue) && !is_fifo(topic))
+    return invalid_parameter(
+        "Invalid parameter: Endpoint Reason: FIFO SQS Queues can not be subscribed to standard SNS topics");
+  return Bytes(*queue);
+}
+
+Checked<void> check_same_attributes(const Call& call, const Binding& existing, const FieldTable& wanted) {
+  json::object present = subscription_attributes(call, existing);
+  present.emplace("FilterPolicyScope", "MessageAttributes");
+  for (const auto& [attribute, value] : sns_attributes(wanted))
+    if (present[attribute] != value)
+      return invalid_parameter("Attributes Reason: Subscription already exists with different attributes");
+  return {};
+}
+
 Task<Answer> subscribe(Call& call) {
   CO_TRY(const BytesView name, sns_resource(call, "TopicArn"));
   FieldTable wanted;
   CO_TRY_STATUS(set_subscription_attributes(wanted, call.parameters.pairs("Attributes"), "Attributes Reason: "));
-  CO_TRY_STATUS(co_await find_topic(call, Bytes(name)));
+  CO_TRY(Topic topic, co_await find_topic(call, Bytes(name)));
   const BytesView protocol = call.parameters.text("Protocol").value_or("");
-  if (protocol != "sqs") co_return invalid_parameter("Protocol Reason: only sqs is supported, not {}", protocol);
-  const std::optional<BytesView> queue = name_in_arn("sqs", call.parameters.text("Endpoint").value_or(""));
-  if (!queue) co_return invalid_parameter("SQS endpoint ARN");
-  if (is_fifo(*queue) && !is_fifo(name))
-    co_return invalid_parameter(
-        "Invalid parameter: Endpoint Reason: FIFO SQS Queues can not be subscribed to standard SNS topics");
-  for (bool has_bound = false;; has_bound = true) {
-    CO_TRY(const Topic topic, co_await find_topic(call, Bytes(name)));
-    if (const auto found = std::ranges::find(topic.subscriptions, *queue, &Binding::destination);
-        found != topic.subscriptions.end()) {
-      json::object present = subscription_attributes(call, *found);
-      present.emplace("FilterPolicyScope", "MessageAttributes");
-      for (const auto& [attribute, value] : sns_attributes(wanted))
-        if (present[attribute] != value && !has_bound)
-          co_return invalid_parameter("Attributes Reason: Subscription already exists with different attributes");
-      co_return json::object{{"SubscriptionArn", subscription_arn(call, *found)}};
-    }
-    if (sns_attribute(wanted, "RawMessageDelivery").empty()) put_sns_attribute(wanted, "RawMessageDelivery", "false");
-    put_sns_attribute(wanted, "SubscriptionPrincipal", call.user_arn());
-    const Binding binding{.source = topic.name, .destination = Bytes(*queue), .arguments = wanted.encode()};
-    const auto target = co_await call.endpoint.describe(binding.destination);
+  const bool is_http = protocol == "http" || protocol == "https";
+  if (protocol != "sqs" && !is_http)
+    co_return invalid_parameter("Protocol Reason: only sqs, http and https are supported, not {}", protocol);
+  CO_TRY(const Bytes queue, is_http ? http_queue_for(call, name) : sqs_queue_for(call, name));
+  const auto existing = std::ranges::find(topic.subscriptions, queue, &Binding::destination);
+  if (existing != topic.subscriptions.end()) CO_TRY_STATUS(check_same_attributes(call, *existing, wanted));
+  if (sns_attribute(wanted, "RawMessageDelivery").empty()) put_sns_attribute(wanted, "RawMessageDelivery", "false");
+  put_sns_attribute(wanted, "SubscriptionPrincipal", call.user_arn());
+  const Binding binding{
+      .source = topic.name, .destination = queue, .arguments = wanted.encode(), .decoded_arguments = wanted};
+  if (is_http) co_return co_await subscribe_http(call, binding);
+  while (std::ranges::count(topic.subscriptions, queue, &Binding::destination) == 0) {
+    const auto target = co_await call.endpoint.describe(queue);
     if (!target && target.error().status < 500)
-      co_return invalid_parameter("Endpoint Reason: the queue {} does not exist; create it first", *queue);
+      co_return invalid_parameter("Endpoint Reason: the queue {} does not exist; create it first", queue);
     CO_TRY_STATUS(co_await call.session.bind(binding.to_proto()));
+    CO_TRY(topic, co_await find_topic(call, Bytes(name)));
   }
+  co_return json::object{{"SubscriptionArn", subscription_arn(call.region, binding)}};
 }
 
 /// Several only if other protocols have bound the queue several times. Never none.
@@ -119,7 +137,7 @@ Task<Checked<std::vector<Binding>>> named_subscription(Call& call) {
   Checked<Topic> topic = co_await find_topic(call, Bytes(resource.substr(0, colon)));
   if (!topic) co_return topic.error().status == 404 ? no_subscription() : std::unexpected(topic.error());
   std::erase_if(topic->subscriptions,
-                [&](const Binding& each) { return !subscription_arn(call, each).ends_with(resource); });
+                [&](const Binding& each) { return !subscription_arn(call.region, each).ends_with(resource); });
   if (topic->subscriptions.empty()) co_return no_subscription();
   co_return std::move(topic->subscriptions);
 }
@@ -127,8 +145,13 @@ Task<Checked<std::vector<Binding>>> named_subscription(Call& call) {
 Task<Answer> unsubscribe(Call& call) {
   const auto bindings = co_await named_subscription(call);
   if (!bindings && bindings.error().status != 404) co_return std::unexpected(bindings.error());
-  for (const Binding& each : bindings.value_or(std::vector<Binding>()))
-    CO_TRY_STATUS(co_await call.session.unbind(each.to_proto()));
+  for (const Binding& each : bindings.value_or(std::vector<Binding>())) {
+    CO_TRY_STATUS(call.session.check(Permission::read, exchange_resources, each.source));
+    if (is_http_subscription(each))
+      CO_TRY_STATUS(co_await delete_http_subscription(call.endpoint.broker, each.destination));
+    else
+      CO_TRY_STATUS(co_await call.session.unbind(each.to_proto()));
+  }
   co_return std::nullopt;
 }
 
@@ -146,22 +169,25 @@ Task<Answer> change_subscription(Call& call) {
     CO_TRY(const auto bindings, co_await named_subscription(call));
     const Binding& binding = bindings.front();
     CO_TRY_STATUS(call.session.check(Permission::read, exchange_resources, binding.source));
-    CO_TRY_STATUS(call.session.check(Permission::write, queue_resources, binding.destination));
+    const bool is_http = is_http_subscription(binding);
+    if (!is_http) CO_TRY_STATUS(call.session.check(Permission::write, queue_resources, binding.destination));
     FieldTable arguments = binding.decoded_arguments;
     CO_TRY_STATUS(set_subscription_attributes(arguments, {given}, ""));
-    proto::TopologyChange wanted;
-    *wanted.mutable_set_arguments()->mutable_binding() = binding.to_proto();
-    wanted.mutable_set_arguments()->set_arguments(arguments.encode());
-    const Status changed = co_await call.session.change_topology(std::move(wanted));
-    if (changed) co_return std::nullopt;
-    if (changed.error().code != ErrorCode::wrong_epoch) co_return std::unexpected(changed.error());
+    if (is_http) CO_TRY_STATUS(check_http_attributes(call, arguments));
+    CO_TRY(const bool is_changed, co_await replace_arguments(call, binding, std::move(arguments)));
+    if (is_changed) co_return std::nullopt;
   }
 }
 
 Answer subscriptions_page(const Call& call, std::span<const Topic> topics) {
   json::array items;
-  for (const Topic& topic : topics)
-    for (const Binding& each : topic.subscriptions) items.push_back(summary_of(call, each));
+  for (const Topic& topic : topics) {
+    for (const Binding& each : topic.subscriptions) {
+      json::object summary = summary_of(call, each);
+      if (is_pending(each)) summary["SubscriptionArn"] = "PendingConfirmation";
+      items.push_back(std::move(summary));
+    }
+  }
   return sns_page(call, "Subscriptions", std::move(items));
 }
 
@@ -180,6 +206,7 @@ Task<Answer> list_subscriptions_by_topic(Call& call) {
 
 std::span<const Action> subscription_actions() {
   static constexpr Action all[] = {{"Subscribe", subscribe},
+                                   {"ConfirmSubscription", confirm_subscription},
                                    {"Unsubscribe", unsubscribe},
                                    {"GetSubscriptionAttributes", get_subscription},
                                    {"SetSubscriptionAttributes", change_subscription},

@@ -3,6 +3,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/utf8.h"
+#include "services/queues/aws/http_subscriptions.h"
 #include "services/queues/aws/topics.h"
 
 namespace asterism::queues::aws {
@@ -10,7 +11,7 @@ namespace asterism::queues::aws {
 namespace {
 
 constexpr BytesView topic_tags = "x-sns-tags";
-/// Kept, and without an effect: they concern other endpoints than queues, encryption and IAM.
+/// Stored without a check. Those about other endpoints, encryption and IAM have no effect.
 constexpr BytesView kept_attributes[] = {"DisplayName",      "Policy",        "DeliveryPolicy",     "KmsMasterKeyId",
                                          "SignatureVersion", "TracingConfig", "FifoThroughputScope"};
 
@@ -58,12 +59,13 @@ json::object standard_policy(const std::string& arn) {
 
 json::object attributes_of(const Call& call, const Topic& topic) {
   const std::string arn = arn_of("sns", call.region, topic.name);
+  const auto pending = std::ranges::count_if(topic.subscriptions, is_pending);
   json::object all{{"TopicArn", arn},
                    {"Owner", account},
                    {"DisplayName", ""},
-                   {"SubscriptionsPending", "0"},
+                   {"SubscriptionsPending", std::to_string(pending)},
                    {"SubscriptionsDeleted", "0"},
-                   {"SubscriptionsConfirmed", std::to_string(topic.subscriptions.size())},
+                   {"SubscriptionsConfirmed", std::to_string(topic.subscriptions.size() - pending)},
                    {"Policy", json::serialize(standard_policy(arn))}};
   if (is_fifo(topic.name)) all.insert({{"FifoTopic", "true"}, {"ContentBasedDeduplication", "false"}});
   for (const auto& [name, value] : sns_attributes(topic.arguments)) all[name] = value;
@@ -113,7 +115,11 @@ Task<Checked<Topic>> topic_in(Call& call, std::string_view parameter) {
 Task<Answer> delete_topic(Call& call) {
   const Checked<Topic> topic = co_await topic_in(call, "TopicArn");
   if (!topic && topic.error().status != 404) co_return std::unexpected(topic.error());
-  if (topic) CO_TRY_STATUS(co_await call.session.delete_exchange(topic->name, false));
+  if (!topic) co_return std::nullopt;
+  CO_TRY_STATUS(co_await call.session.delete_exchange(topic->name, false));
+  for (const Binding& each : topic->subscriptions)
+    if (is_http_subscription(each))
+      CO_TRY_STATUS(co_await delete_http_subscription(call.endpoint.broker, each.destination));
   co_return std::nullopt;
 }
 

@@ -92,9 +92,18 @@ Answer sns_page(const Call& call, std::string_view member, json::array items) {
 }
 
 /// A topic has one subscription for each queue.
-std::string subscription_arn(const Call& call, const Binding& binding) {
+std::string subscription_arn(BytesView region, const Binding& binding) {
   const Bytes both = binding.source + '\0' + binding.destination;
-  return arn_of("sns", call.region, binding.source + ":" + uuid_of(xxh3(both), xxh3(both, 1)));
+  return arn_of("sns", region, binding.source + ":" + uuid_of(xxh3(both), xxh3(both, 1)));
+}
+
+Task<Result<bool>> replace_arguments(Call& call, const Binding& binding, FieldTable arguments) {
+  proto::TopologyChange wanted;
+  *wanted.mutable_set_arguments()->mutable_binding() = binding.to_proto();
+  wanted.mutable_set_arguments()->set_arguments(arguments.encode());
+  const Status changed = co_await call.session.change_topology(std::move(wanted));
+  if (!changed && changed.error().code != ErrorCode::wrong_epoch) co_return fail(changed.error());
+  co_return changed.has_value();
 }
 
 std::optional<size_t> topic_message_size(BytesView digits) {

@@ -35,7 +35,9 @@ Task<Checked<Topic>> find_topic(Call& call, Bytes name);
 Task<Checked<std::vector<Topic>>> all_topics(Call& call);
 /// Those of the items that the request's NextToken asks for, under that name.
 Answer sns_page(const Call& call, std::string_view member, json::array items);
-std::string subscription_arn(const Call& call, const Binding& binding);
+std::string subscription_arn(BytesView region, const Binding& binding);
+/// Checks no permission. False if the subscription was changed meanwhile.
+Task<Result<bool>> replace_arguments(Call& call, const Binding& binding, FieldTable arguments);
 
 inline constexpr size_t standard_topic_message_size = 256 << 10;
 /// A value of the attribute MaximumMessageSize. None unless it is 1 KiB to 1 MiB.

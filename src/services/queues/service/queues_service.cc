@@ -12,7 +12,9 @@
 #include "services/queues/amqp/connection.h"
 #include "services/queues/amqp1/connection.h"
 #include "services/queues/amqp1/value.h"
+#include "services/queues/aws/http_poster.h"
 #include "services/queues/aws/server.h"
+#include "services/queues/aws/settings.h"
 #include "services/queues/broker/client_link.h"
 #include "services/queues/defects.h"
 #include "services/queues/openwire/server.h"
@@ -83,11 +85,14 @@ class QueueService final : public Service, public UserPrograms {
     return {};
   }
 
+  void start() override { poster_.start(); }
+
   void stop() override {
     amqp_.stop();
     stomp_.stop();
     openwire_.stop();
     http_.clear();
+    poster_.stop();
     broker_.stop();
   }
 
@@ -165,6 +170,7 @@ class QueueService final : public Service, public UserPrograms {
  private:
   Broker broker_;
   QueueBackup backup_{broker_};
+  aws::HttpPoster poster_{broker_};
   Connections amqp_{broker_.context.executor, broker_.context.clients, port_connections_max};
   Connections stomp_{broker_.context.executor, broker_.context.clients, port_connections_max};
   Connections openwire_{broker_.context.executor, broker_.context.clients, port_connections_max};
@@ -180,7 +186,7 @@ ServiceDescriptor describe_queues() {
                     {.name = "stomp", .standard = 61613, .clients = "STOMP clients"},
                     {.name = "openwire", .standard = 61616, .clients = "ActiveMQ clients", .is_added = true},
                     {.name = "sqs", .standard = 4566, .clients = "clients of SQS and SNS"}},
-          .settings = {&rabbitmq_version_setting, &activemq_names_setting},
+          .settings = {&rabbitmq_version_setting, &activemq_names_setting, &aws::sns_hosts_setting},
           .resources = {queue_resources, exchange_resources, vhost_resources},
           .data_folder = "queues",
           .backup = {.item = "queue", .is_renamable = true},
