@@ -88,7 +88,9 @@ python_test(log.resources 90 log tests/log/test_resources.py -m "not long")
 python_test(queues.clients 200 queues tests/queues --ignore tests/queues/test_queue_faults.py
             --ignore tests/queues/test_amqp.py --ignore tests/queues/test_local_queues.py
             --ignore tests/queues/test_openwire.py --ignore tests/queues/test_transfers.py
-            --ignore tests/queues/test_large_messages.py --ignore tests/queues/test_sns_http.py)
+            --ignore tests/queues/test_large_messages.py --ignore tests/queues/test_sns_http.py
+            --ignore tests/queues/test_moving.py)
+python_test(queues.moving 400 queues tests/queues/test_moving.py)
 python_test(queues.sns_http 200 queues tests/queues/test_sns_http.py)
 python_test(queues.large 150 queues tests/queues/test_large_messages.py)
 set_tests_properties(queues.large PROPERTIES RUN_SERIAL ON)

@@ -14,7 +14,7 @@ import pytest
 import requests
 
 from cluster import OTHER_PORT_OFFSET, Cluster, command, wait_until
-from queues import api, bodies, connect, next_message, ready
+from queues import api, bodies, confirming, connect, next_message, queue_command, ready
 
 FIRST, SEEDS = int(os.environ.get("ASTERISM_SEED", 1)), int(os.environ.get("ASTERISM_SEEDS", 20))
 OPERATIONS = 600  # of each seed
@@ -143,6 +143,37 @@ def test_an_exported_file_is_imported_unedited(rabbitmq, tmp_path):
         done = command("queue", "import", file, "--data", cluster.data)
         assert done.returncode == 0, done.stderr
         assert shop(cluster) == shop(rabbitmq)
+
+
+def test_backlogs_move_out_and_in_again(rabbitmq, tmp_path):
+    broker = f"amqp://127.0.0.1:{AMQP_PORT}", "--management", f"http://127.0.0.1:{HTTP_PORT}", "--vhost", "moved"
+    kinds = {"classic": {"x-max-length": 600}, "quorum": {"x-queue-type": "quorum"},
+             "single": {"x-queue-type": "quorum", "x-single-active-consumer": True}}
+    sent = [os.urandom(1 << 20)] + [b"%d" % number for number in range(599)]
+    with Cluster(tmp_path / "old", nodes=1, port_offset=OTHER_PORT_OFFSET) as old:
+        api(old, "PUT", "vhosts", "moved")
+        queue_command(old, "policy", "set", "spare", "", "--fallback", "delivery-limit=1", "--vhost", "moved")
+        channel = confirming(old, virtual_host="moved")
+        channel.exchange_declare("all", "fanout", durable=True)
+        for queue, arguments in kinds.items():
+            channel.queue_declare(queue, durable=True, arguments=arguments)
+            channel.queue_bind(queue, "all")
+        for body in sent:
+            channel.basic_publish("all", "key", body, pika.BasicProperties(user_id="ada", type="t", headers={"n": [1]}))
+        assert queue_command(old, "export", *broker)[-1]["moved"] == 1800
+        channel.basic_publish("", "classic", "one too many")
+        assert "max-length of 600" in command("queue", "export", *broker, "--data", old.data).stdout
+    assert rabbitmq.api("GET", "policies", "moved").json() == []
+
+    with Cluster(tmp_path / "new", nodes=1, port_offset=OTHER_PORT_OFFSET) as new:
+        assert queue_command(new, "import", *broker)[-1]["moved"] == 1800
+        here, there = confirming(new, virtual_host="moved"), confirming(rabbitmq, virtual_host="moved")
+        for queue in kinds:
+            _, properties, first = next_message(here, queue)
+            assert [first] + bodies(here, queue) == sent and ready(there, queue) == 0
+            assert properties == pika.BasicProperties(type="t", headers={
+                "n": [1], "x-moved-user-id": "ada", "x-moved-exchange": "all", "x-moved-routing-key": "key"})
+        here.basic_publish("all", "", "is routed", mandatory=True)
 
 
 class Side:

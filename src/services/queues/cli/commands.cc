@@ -13,6 +13,7 @@
 #include "front/command/output.h"
 #include "front/command/progress_bar.h"
 #include "front/command/run_task.h"
+#include "services/queues/cli/move.h"
 #include "services/queues/limits.h"
 #include "services/queues/message/message.h"
 
@@ -24,8 +25,7 @@ namespace json = boost::json;
 
 /// In base64 it fits into a request.
 constexpr size_t published_bytes_max = 700 << 10;
-/// Of a definitions file, and of the same without white space, which must fit into a request.
-constexpr size_t definitions_file_bytes_max = 32 << 20, imported_bytes_max = 1000 << 10;
+constexpr size_t definitions_file_bytes_max = 32 << 20;
 
 constexpr std::string_view repeatable_actions[] = {"list", "show", "declare", "policies", "set-policy", "export"};
 
@@ -38,6 +38,7 @@ struct QueueOptions {
   std::string pattern, apply_to = "all";
   int64_t priority = 0;
   std::vector<std::string> arguments, headers, properties;
+  queues::moving::MoveOptions move;
 };
 
 class QueueCalls {
@@ -315,10 +316,10 @@ Status import_file(const QueueOptions& options) {
   json::object request;
   request["definitions"] = json::parse(text, error);
   if (error) return fail(ErrorCode::invalid_argument, "{} is no JSON: {}", options.name, error.message());
-  if (json::serialize(request).size() > imported_bytes_max)
+  if (json::serialize(request).size() > queue_definitions_bytes_max)
     return fail(ErrorCode::too_large,
                 "this command imports at most {} KiB: POST the file to /api/definitions of the management API",
-                imported_bytes_max >> 10);
+                queue_definitions_bytes_max >> 10);
   QueueCalls calls(options);
   TRY(const json::object report, calls.ask("import", std::move(request)));
   const json::array& problems = array_member(report, "problems");
@@ -330,6 +331,36 @@ Status import_file(const QueueOptions& options) {
   print_line(
       fmt::format("the file is imported, with {}", plural(with_commas(integer_member(report, "changes")), "change")));
   return {};
+}
+
+Status move_with_broker(const QueueOptions& options, queues::moving::Direction direction) {
+  queues::moving::MoveOptions move = options.move;
+  move.data = options.data;
+  move.url = options.name;
+  move.selection.vhost = options.vhost;
+  move.json = options.json;
+  return queues::moving::move_queues(std::move(move), direction);
+}
+
+Status check_no_broker_options(const queues::moving::MoveOptions& move) {
+  if (!move.selection.queues.empty() || !(move.only + move.management + move.broker_ca).empty() || move.force)
+    return fail(ErrorCode::invalid_argument,
+                "--queue, --only, --force, --management and --broker-ca need a broker's URL");
+  if (!is_server_chosen() && !(move.user + move.password_file).empty())
+    return fail(ErrorCode::invalid_argument, "--user and --password-file need --server, or a broker's URL");
+  return {};
+}
+
+Status import_queues(const QueueOptions& options) {
+  if (options.name.contains("://")) return move_with_broker(options, queues::moving::Direction::in);
+  TRY_STATUS(check_no_broker_options(options.move));
+  return import_file(options);
+}
+
+Status export_queues(const QueueOptions& options) {
+  if (!options.name.empty()) return move_with_broker(options, queues::moving::Direction::out);
+  TRY_STATUS(check_no_broker_options(options.move));
+  return export_file(options);
 }
 
 Status list_policies(const QueueOptions& options) {
@@ -385,6 +416,20 @@ void add_publish_options(CLI::App& publish, QueueOptions& options) {
       ->allow_extra_args(false);
 }
 
+void add_broker_options(CLI::App& command, queues::moving::MoveOptions& move) {
+  command.add_option("--queue", move.selection.queues, "Only this queue; may be repeated")->allow_extra_args(false);
+  command.add_option("--only", move.only, "Move only these (both)")->check(CLI::IsMember({"definitions", "messages"}));
+  command.add_flag("--force", move.force, "Also move queues whose limits could drop messages");
+  command.add_option("--management", move.management, "URL of RabbitMQ's management API (the broker's port + 10000)");
+  command.add_option("--broker-ca", move.broker_ca, "PEM file: the authority that signed the broker's certificate");
+  command.add_option("--user", move.user, "Log in to this cluster as this role");
+  command.add_option("--password-file", move.password_file,
+                     "File with the password of --user; without it the terminal is asked");
+  command.footer(
+      fmt::format("  asterism queue {0} amqp://user:password@host\n  asterism queue {0} artemis://host --queue orders",
+                  command.get_name()));
+}
+
 void add_policy_options(CLI::App& set, QueueOptions& options) {
   set.add_option("name", options.name, "The policy")->required();
   set.add_option("pattern", options.pattern, "A regular expression for names of queues and exchanges")->required();
@@ -412,7 +457,8 @@ void add_queues_commands(CLI::App& app, Chosen& chosen, DemoParts& demo) {
   const auto add = [&](const char* name, const char* help, Status (*run)(const QueueOptions&),
                        CLI::App* parent = nullptr) {
     CLI::App* command = (parent != nullptr ? parent : all)->add_subcommand(name, help);
-    const bool takes_all_hosts = run == list_queues || run == list_policies || run == import_file || run == export_file;
+    const bool takes_all_hosts =
+        run == list_queues || run == list_policies || run == import_queues || run == export_queues;
     add_data_option(*command, options->data);
     command->add_flag("--json", options->json, "Print JSON");
     command->add_option("--vhost", options->vhost,
@@ -439,10 +485,15 @@ void add_queues_commands(CLI::App& app, Chosen& chosen, DemoParts& demo) {
   move->add_option("--count", options->count, "At most so many (all)");
   of_one(add("delete", "Delete a queue with its messages and bindings", delete_queue))
       ->add_flag("--if-empty", options->if_empty, "Refuse if it has ready messages");
-  add("import", "Create what a definitions file of RabbitMQ has: all of it, or nothing", import_file)
-      ->add_option("file", options->name, "From rabbitmqctl export_definitions")
+  CLI::App* in =
+      add("import", "Move definitions and messages from a running broker, or read a definitions file", import_queues);
+  in->add_option("source", options->name, "amqp://, activemq:// or artemis://HOST, or RabbitMQ's definitions file")
       ->required();
-  add("export", "Print the virtual hosts, queues, exchanges, bindings and policies as a definitions file", export_file);
+  add_broker_options(*in, options->move);
+  CLI::App* out =
+      add("export", "Move definitions and messages to a running broker, or print a definitions file", export_queues);
+  out->add_option("target", options->name, "amqp://, activemq:// or artemis://HOST (print the definitions)");
+  add_broker_options(*out, options->move);
   CLI::App* policy = all->add_subcommand("policy", "Limits and dead letters for all queues whose names match");
   policy->require_subcommand(1);
   policy->footer("  asterism queue policy set short '^orders' max-length=1000 overflow=reject-publish");

@@ -1,0 +1,13 @@
+// `queue import URL` and `queue export URL`: docs/queues-moving.md.
+#pragma once
+
+#include "engine/base/result.h"
+#include "services/queues/cli/move_options.h"
+
+namespace asterism::queues::moving {
+
+enum class Direction : uint8_t { in, out };
+
+Status move_queues(MoveOptions options, Direction direction);
+
+}  // namespace asterism::queues::moving
