@@ -152,7 +152,7 @@ class TestBetweenClusters:
     def test_interruptions_lose_nothing(self, cluster, other, scheme, direction):
         queue = f"{direction}-{scheme}"
         source, target = (other, cluster) if direction == "import" else (cluster, other)
-        sent = fill(source, queue, 8000 if scheme == "amqp" else 40000)
+        sent = fill(source, queue, 20000)
         arguments = direction, url(other, scheme), "--queue", queue
 
         def doubled_by(fault):
@@ -175,7 +175,7 @@ class TestBetweenClusters:
         assert count_of(source, queue) == 0 and list(dict.fromkeys(consume_all(target, queue))) == sent
 
     def test_a_deleted_target_stops_it(self, cluster, other):
-        sent = fill(other, "doomed", 8000)
+        sent = fill(other, "doomed", 20000)
         with concurrent.futures.ThreadPoolExecutor() as pool:
             move = pool.submit(failure, cluster, "import", url(other), "--queue", "doomed")
             wait_until(lambda: count_of(cluster, "doomed"), 60, "progress")

@@ -20,11 +20,11 @@ class Amqp1Reader final : public BacklogReader {
  public:
   Amqp1Reader(std::unique_ptr<Amqp1Client> client, uint32_t count) : client_(std::move(client)), count_(count) {}
 
-  Task<Status> begin_batch(size_t most) override {
+  Task<Result<size_t>> begin_batch(size_t most) override {
     ids_.clear();
     limit_ = count_ + static_cast<uint32_t>(most);
     client_->send_drain(count_, static_cast<uint32_t>(most));
-    co_return Status();
+    co_return most;
   }
 
   Task<Result<std::optional<MovedMessage>>> next() override {

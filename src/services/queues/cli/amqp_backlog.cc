@@ -11,18 +11,33 @@ namespace {
 using amqp::Client;
 using amqp::MethodId;
 
-/// It uses basic.get where it can. A consumer does not learn that its queue is empty, and its end deletes an
-/// auto-delete queue with all remaining messages.
+/// For a quorum queue, the acknowledgement of each basic.get is a command. RabbitMQ's channel holds commands back while
+/// 32 are in flight, and drops them when it closes.
+constexpr size_t gets_at_once_max = 8;
+
+/// basic.get costs the source a commit for each message. A consumer is faster, but does not learn that its queue is
+/// empty, and its end deletes an auto-delete queue with all remaining messages. So a consumer takes a batch only from a
+/// long backlog that nobody else consumes.
 class AmqpReader final : public BacklogReader {
  public:
   AmqpReader(std::unique_ptr<Client> client, const QueueFacts& queue)
-      : client_(std::move(client)), queue_(queue.name), consumes_(queue.refuses_get) {}
+      : client_(std::move(client)), queue_(queue.name), facts_(queue) {}
 
-  Task<Status> begin_batch(size_t most) override {
+  Task<Result<size_t>> begin_batch(size_t most) override {
     tags_.clear();
-    if (consumes_) co_return co_await consume(most);
+    CO_TRY(const Client::Received answer, co_await client_->call(passive_declaration()));
+    const amqp::Method queue = answer.method();
+    if (facts_.refuses_get && consumer_.empty() && queue.consumer_count > 0)
+      co_return fail(ErrorCode::already_exists, "the queue has a single active consumer: stop it");
+    const bool fills_batch = queue.consumer_count == 0 && queue.message_count >= 2 * batch_messages_max;
+    consumes_ = !facts_.is_auto_delete && (fills_batch || facts_.refuses_get);
+    if (consumes_) {
+      CO_TRY_STATUS(co_await consume(std::min<uint64_t>(most, queue.message_count)));
+      co_return most;
+    }
+    most = std::min(most, gets_at_once_max);
     for (awaited_ = 0; awaited_ < most; ++awaited_) client_->send({.id = MethodId::basic_get, .queue = queue_});
-    co_return Status();
+    co_return most;
   }
 
   Task<Result<std::optional<MovedMessage>>> next() override {
@@ -46,18 +61,25 @@ class AmqpReader final : public BacklogReader {
   }
 
   Task<Status> acknowledge(const std::vector<size_t>& indexes) override {
-    for (const size_t index : indexes) client_->send({.id = MethodId::basic_ack, .delivery_tag = tags_.at(index)});
+    // One command for all deliveries of a consumer: see gets_at_once_max.
+    if (!tags_.empty() && indexes.size() == tags_.size())
+      client_->send({.id = MethodId::basic_ack, .delivery_tag = tags_.back(), .multiple = true});
+    else
+      for (const size_t index : indexes) client_->send({.id = MethodId::basic_ack, .delivery_tag = tags_.at(index)});
     return client_->flush();
   }
 
-  Task<Status> close() override { return close_amqp(*client_); }
+  Task<Status> close() override {
+    // Without a request between them, the channel's end can overtake its acknowledgements at a quorum queue.
+    client_->send(passive_declaration());
+    return close_amqp(*client_);
+  }
 
  private:
-  Task<Status> consume(size_t most) {
-    CO_TRY(const auto queue, co_await client_->call({.id = MethodId::queue_declare, .queue = queue_, .passive = true}));
-    if (consumer_.empty() && queue.method().consumer_count > 0)
-      co_return fail(ErrorCode::already_exists, "the queue has a single active consumer: stop it");
-    awaited_ = std::min<uint64_t>(most, queue.method().message_count);
+  amqp::Method passive_declaration() const { return {.id = MethodId::queue_declare, .queue = queue_, .passive = true}; }
+
+  Task<Status> consume(size_t count) {
+    awaited_ = count;
     if (awaited_ == 0) co_return Status();
     CO_TRY_STATUS(co_await client_->call({.id = MethodId::basic_qos, .prefetch_count = awaited_}));
     CO_TRY(const auto consumer, co_await client_->call({.id = MethodId::basic_consume, .queue = queue_}));
@@ -67,7 +89,8 @@ class AmqpReader final : public BacklogReader {
 
   const std::unique_ptr<Client> client_;
   const Bytes queue_;
-  const bool consumes_;
+  const QueueFacts facts_;
+  bool consumes_ = false;       // in this batch
   Bytes consumer_;              // the tag of the latest
   size_t awaited_ = 0;          // answers or deliveries
   std::vector<uint64_t> tags_;  // of the batch

@@ -15,7 +15,7 @@ constexpr int short_batches_max = 3;
 constexpr Duration short_batch_pause = 300ms, close_after_error_limit = 10s;
 
 struct MovedBatch {
-  size_t read = 0, largest_bytes = 1;
+  size_t asked = 0, read = 0, largest_bytes = 1;
   std::vector<size_t> stored{};
 };
 
@@ -28,7 +28,7 @@ Result<T> at_side(std::string_view side, Result<T> result) {
 }
 
 Task<Status> send_batch(BacklogReader& source, BacklogWriter& target, size_t most, MovedBatch& batch) {
-  CO_TRY_STATUS(at_side("source", co_await source.begin_batch(most)));
+  CO_TRY(batch.asked, at_side("source", co_await source.begin_batch(most)));
   while (true) {
     CO_TRY(std::optional<MovedMessage> message, at_side("source", co_await source.next()));
     if (!message) co_return Status();
@@ -60,7 +60,7 @@ Task<Status> move_batches(BacklogReader& source, BacklogWriter& target, uint64_t
     const bool is_wanted = goes_on(batch.stored.size());
     if (!moved || !is_wanted) co_return moved;
     left -= std::min<uint64_t>(left, batch.read);
-    short_batches = batch.read < size ? short_batches + 1 : 0;
+    short_batches = batch.read < batch.asked ? short_batches + 1 : 0;
     size = std::clamp<size_t>(std::min(2 * size, batch_bytes_wanted / batch.largest_bytes), 1, batch_messages_max);
   }
   co_return Status();

@@ -34,7 +34,8 @@ struct MovedMessage {
 class BacklogReader {
  public:
   virtual ~BacklogReader() = default;
-  virtual Task<Status> begin_batch(size_t most) = 0;
+  /// Returns how many messages it has asked for. A batch with fewer means that the queue has no more.
+  virtual Task<Result<size_t>> begin_batch(size_t most) = 0;
   /// None at the end of the batch. It does not wait for new messages.
   virtual Task<Result<std::optional<MovedMessage>>> next() = 0;
   /// `indexes`: within the batch.

@@ -35,10 +35,11 @@ QueueFacts QueueFacts::from(const boost::json::object& queue) {
   facts.ttl_ms = limit("message-ttl");
   facts.is_policy_known = queue.contains("effective_policy_definition");
   facts.is_exclusive = member("exclusive") == true;
+  facts.is_auto_delete = member("auto_delete") == true;
   facts.is_stream = member("type") == "stream";
   facts.expires = limit("expires") != unlimited;
   facts.deletes_returned = limit("delivery-limit") != unlimited && setting("dead-letter-exchange").is_null();
-  facts.refuses_get = is_quorum && argument("single-active-consumer") == true && member("auto_delete") != true;
+  facts.refuses_get = is_quorum && argument("single-active-consumer") == true;
   return facts;
 }
 

@@ -19,7 +19,7 @@ struct QueueFacts {
   /// Beyond these the queue drops messages in silence. A limit at which it refuses messages does not count.
   uint64_t max_length = unlimited, max_bytes = unlimited, ttl_ms = unlimited;
   bool is_policy_known = true;
-  bool is_exclusive = false, is_stream = false;
+  bool is_exclusive = false, is_auto_delete = false, is_stream = false;
   bool expires = false;           // it is deleted when nobody uses it
   bool deletes_returned = false;  // it has a delivery limit, and no dead-letter exchange
   bool refuses_get = false;       // a quorum queue with a single active consumer
