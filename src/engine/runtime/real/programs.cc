@@ -3,6 +3,7 @@
 #include <sys/wait.h>
 
 #include "engine/runtime/real/process.h"
+#include "engine/runtime/real/server_program.h"
 #include "engine/runtime/real/worker_isolation.h"
 #include "engine/runtime/real/worker_link.h"
 
@@ -45,18 +46,39 @@ class RealProgram final : public Program {
   Output outputs_[2];
 };
 
-class RealPrograms final : public Programs {
+class RealPrograms final : public Programs, public ServerPrograms {
  public:
   explicit RealPrograms(RealCore& core) : core_(core) {}
   ~RealPrograms() override { end_worker(); }
 
   Result<std::unique_ptr<Program>> start(const ProgramOptions& options) override {
+    TRY(Ends input, make_pipe());
+    return start_with_input(options, std::move(input));
+  }
+
+  Isolation isolation() override { return machine_isolation(); }
+
+  bool is_installed(const std::string& path) override { return ::access(path.c_str(), X_OK) == 0; }
+
+  /// Standard input is the one descriptor that the worker does not relay, so the log's socket travels in its place.
+  Result<std::unique_ptr<ServerProgram>> start_server(ProgramOptions options) override {
+    options.arguments.insert(options.arguments.begin(), {"/bin/sh", "-c", R"(exec "$@" >&0 2>&0 </dev/null)", "sh"});
+    TRY(Ends log, make_log_socket());
+    TRY(Ends input, make_pipe());
+    input.reading = std::move(log.writing);
+    TRY(auto program, start_with_input(options, std::move(input)));
+    return make_server_program(core_, std::move(program), std::move(log.reading));
+  }
+
+  Result<std::unique_ptr<Listener>> listen(const std::string& path) override { return listen_at_path(core_, path); }
+
+ private:
+  Result<std::unique_ptr<Program>> start_with_input(const ProgramOptions& options, Ends input) {
     TRY(const Bytes request, encode_options(options));
     if (static_cast<size_t>(slots_.use_count()) > programs_max)
       return fail(ErrorCode::overloaded, "this node already runs {} programs: try again later", programs_max);
     if (!worker_ || is_ending(*worker_) || !is_alive(*worker_)) TRY_STATUS(start_worker());
     TRY(Ends control, make_socket_pair());
-    TRY(Ends input, make_pipe());
     TRY(Ends output, make_socket_pair());
     TRY(Ends errors, make_socket_pair());
     TRY_STATUS(write_descriptor(control.writing.get(), request));
@@ -69,9 +91,6 @@ class RealPrograms final : public Programs {
     return std::make_unique<RealProgram>(core_, slots_, std::move(control.writing), std::move(input.writing),
                                          std::move(output.reading), std::move(errors.reading));
   }
-  Isolation isolation() override { return machine_isolation(); }
-
- private:
   Status hand_over(const Handover::Numbers& numbers) {
     Handover message;
     cmsghdr* rights = CMSG_FIRSTHDR(&message.header);
