@@ -1,5 +1,5 @@
 asterism_folder(front DEPENDS cluster LIBRARIES Boost::json OpenSSL::Crypto WITHOUT command
-                COLD config)
+                COLD config postgres)
 target_link_libraries(asterism_front PRIVATE Boost::url)
 
 # For the folders that follow.

@@ -32,21 +32,6 @@ SqlError read_report(ByteReader& in) {
 
 }  // namespace
 
-Bytes encode_start(const StartPacket& packet) {
-  return encoded(0, [&](MessageWriter& message) {
-    message.u32_be(packet.code);
-    if (packet.code == cancel_request_code) {
-      message.u32_be(packet.key.process_id);
-      message.u32_be(packet.key.secret);
-    }
-    for (const auto& [name, value] : packet.parameters) {
-      message.text(name);
-      message.text(value);
-    }
-    if (packet.code >> 16 == protocol_3_0 >> 16) message.u8(0);
-  });
-}
-
 Bytes encode_query(std::string_view text) {
   return encoded(frontend::query, [&](MessageWriter& message) { message.text(text); });
 }

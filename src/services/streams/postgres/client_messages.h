@@ -7,7 +7,6 @@ namespace asterism::streams::postgres {
 
 using TextRow = std::vector<std::optional<std::string>>;
 
-Bytes encode_start(const StartPacket& packet);
 Bytes encode_query(std::string_view text);
 Bytes encode(const Parse& parse);
 Bytes encode(const Bind& bind);

@@ -9,7 +9,6 @@ namespace asterism::streams::postgres {
 
 namespace {
 
-constexpr size_t length_bytes = 4;
 /// Of each text in an error.
 constexpr size_t report_bytes_max = 8 << 10;
 
@@ -35,18 +34,6 @@ std::vector<bool> read_formats(ByteReader& in) {
   return is_binary;
 }
 
-SqlResult<std::optional<Message>> first_frame(BytesView bytes, size_t type_bytes, size_t body_bytes_max) {
-  if (bytes.size() < type_bytes + length_bytes) return std::nullopt;
-  const size_t length = load_big_endian<uint32_t>(bytes.data() + type_bytes);
-  if (length < length_bytes || length - length_bytes > body_bytes_max)
-    return sql_error(sqlstate::protocol_violation, "invalid message length {}: the limit is {} bytes", length,
-                     body_bytes_max);
-  if (bytes.size() < type_bytes + length) return std::nullopt;
-  return Message{.type = type_bytes > 0 ? bytes[0] : '\0',
-                 .body = bytes.substr(type_bytes + length_bytes, length - length_bytes),
-                 .size = type_bytes + length};
-}
-
 /// Spaces separate the words, unless a backslash precedes them.
 std::vector<std::string> option_words(std::string_view options) {
   std::vector<std::string> words(1);
@@ -63,38 +50,10 @@ std::vector<std::string> option_words(std::string_view options) {
 
 }  // namespace
 
-std::string_view read_text(ByteReader& in) {
-  const std::string_view text = in.raw(in.rest().find('\0'));
-  in.u8();
-  return text;
-}
-
-std::optional<BytesView> read_value(ByteReader& in) {
-  const uint32_t length = in.u32_be();
-  if (length == null_length) return std::nullopt;
-  return in.raw(length);
-}
-
 SqlResult<std::optional<Message>> first_message(BytesView bytes, size_t body_bytes_max) {
-  return first_frame(bytes, 1, body_bytes_max);
-}
-
-SqlResult<std::optional<Message>> first_start_packet(BytesView bytes) {
-  return first_frame(bytes, 0, login_message_bytes_max);
-}
-
-SqlResult<StartPacket> StartPacket::decode(BytesView body) {
-  ByteReader in(body);
-  StartPacket packet{.code = in.u32_be()};
-  if (packet.code == cancel_request_code) packet.key = {.process_id = in.u32_be(), .secret = in.u32_be()};
-  if (packet.code == cancel_request_code || packet.code == tls_request_code || packet.code == gss_request_code)
-    return if_whole(in, "request", std::move(packet));
-  // Another major version has another layout, and is refused by its code.
-  if (packet.code >> 16 != protocol_3_0 >> 16) return packet;
-  for (std::string_view name = read_text(in); !name.empty(); name = read_text(in))
-    packet.parameters.emplace_back(name, read_text(in));
-  if (!is_utf8(body.substr(sizeof packet.code))) in.fail();
-  return if_whole(in, "start-up", std::move(packet));
+  const auto message = first_frame(bytes, 1, body_bytes_max);
+  if (!message) return sql_error(sqlstate::protocol_violation, "{}", message.error().message);
+  return *message;
 }
 
 SqlResult<std::vector<std::pair<std::string, std::string>>> decode_options(std::string_view options) {
@@ -109,12 +68,6 @@ SqlResult<std::vector<std::pair<std::string, std::string>>> decode_options(std::
     std::ranges::replace(settings.back().first, '-', '_');
   }
   return settings;
-}
-
-SqlResult<SaslStart> SaslStart::decode(BytesView body) {
-  ByteReader in(body);
-  const SaslStart start{.mechanism = read_text(in), .response = read_value(in).value_or("")};
-  return if_whole(in, "SASL", start);
 }
 
 SqlResult<std::string_view> decode_text(BytesView body) {
@@ -158,28 +111,6 @@ SqlResult<Execute> Execute::decode(BytesView body) {
   Execute execute{.portal = read_name(in)};
   if (const auto rows = static_cast<int32_t>(in.u32_be()); rows > 0) execute.rows_max = rows;
   return if_whole(in, "Execute", execute);
-}
-
-MessageWriter::MessageWriter(Bytes& out, char type) : ByteWriter(out), length_at_(out.size() + (type != 0 ? 1 : 0)) {
-  if (type != 0) u8(type);
-  u32_be(0);
-}
-
-MessageWriter::~MessageWriter() {
-  store_big_endian(buffer().data() + length_at_, static_cast<uint32_t>(size() - length_at_));
-}
-
-void MessageWriter::text(std::string_view value) {
-  raw(value.substr(0, value.find('\0')));
-  u8(0);
-}
-
-void append_message(Bytes& out, char type, BytesView body) { MessageWriter(out, type).raw(body); }
-
-void append_authentication(Bytes& out, Authentication step, BytesView data) {
-  MessageWriter message(out, backend::authentication);
-  message.u32_be(static_cast<uint32_t>(step));
-  message.raw(data);
 }
 
 void append_report(Bytes& out, Severity severity, const SqlError& error) {

@@ -10,7 +10,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace asterism::streams::postgres;
   const BytesView bytes(reinterpret_cast<const char*>(data), size);
   (void)first_message(bytes, 100);
-  (void)first_start_packet(bytes);
+  (void)first_frame(bytes, 0, login_message_bytes_max);
   (void)StartPacket::decode(bytes);
   (void)StartPacket::decode(Bytes("\0\3\0\0", 4) + Bytes(bytes));
   (void)decode_options(bytes);
