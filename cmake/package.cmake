@@ -47,6 +47,7 @@ set(CPACK_DEBIAN_PACKAGE_PRIORITY optional)
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_PACKAGE_DEPENDS "systemd | systemd-standalone-sysusers | systemd-sysusers")
 set(CPACK_DEBIAN_PACKAGE_RECOMMENDS "fuse3, unzip")  # for asterism mount, and for the archives of jobs
+set(CPACK_DEBIAN_PACKAGE_SUGGESTS postgresql-15)  # not recommended: installing it starts a server on port 5432
 set(CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA
     "${package_files}/conffiles;${package_files}/postinst;${package_files}/prerm;${package_files}/postrm")
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)

@@ -35,6 +35,8 @@ quick_test(queues queues.amqp 90 queues tests/queues/test_amqp.py tests/queues/t
            tests/queues/test_openwire.py)
 quick_test(keys keys.redis 90 keys tests/keys/test_redis.py)
 quick_test(keys keys.zookeeper 120 keys tests/keys/test_zookeeper.py)
+quick_test(databases databases.clients 90 databases tests/databases/test_databases.py)
+quick_test(databases databases.faults 120 databases tests/databases/test_database_faults.py -m "not long")
 quick_test(streams streams.views 120 streams tests/streams/test_views.py)
 quick_test(streams streams.faults 120 streams tests/streams/test_stream_faults.py -m "not long")
 quick_test(content content.clients 120 content tests/content --ignore tests/content/test_peers.py)
@@ -109,6 +111,8 @@ python_test(keys.faults 200 keys tests/keys/test_redis_faults.py -m "not long" -
 # A shard is hot by its share of a processor.
 python_test(keys.hot_shard 100 keys tests/keys/test_redis_faults.py -k hot_one)
 set_tests_properties(keys.hot_shard PROPERTIES RUN_SERIAL ON)
+python_test(databases.setup 120 databases tests/databases/test_database_setup.py)
+python_test(databases.more_faults 300 databases tests/databases/test_database_faults.py -m long)
 python_test(streams.clients 120 streams tests/streams --ignore tests/streams/test_stream_faults.py
             --ignore tests/streams/test_random_sql.py --ignore tests/streams/test_views.py
             --ignore tests/streams/test_large_statements.py)

@@ -4,6 +4,7 @@
 #include "front/service/services.h"
 #include "services/applications/service/applications_service.h"
 #include "services/content/service/content_service.h"
+#include "services/databases/service/databases_service.h"
 #include "services/files/service/files_service.h"
 #include "services/jobs/service/jobs_service.h"
 #include "services/keys/service/keys_service.h"
@@ -30,7 +31,13 @@ void add_built_services() {
   if constexpr (built::keys) services.push_back(keys::describe_keys());
   if constexpr (built::streams) services.push_back(streams::describe_streams());
   if constexpr (built::content) services.push_back(content::describe_content());
+  if constexpr (built::databases) services.push_back(databases::describe_databases());
   lacking_services() = built::lacking;
+}
+
+std::optional<NeededProgram> needed_program(const ServiceDescriptor& service, const ServiceSettings& settings) {
+  if (service.name != "databases") return std::nullopt;
+  return NeededProgram{.path = databases::server_path(settings), .advice = databases::missing_server(settings)};
 }
 
 }  // namespace asterism

@@ -89,8 +89,8 @@ TEST(Services, KeepTheirDataInAFolderOfTheirName) {
 }
 
 TEST(Services, AreAllLeftOutOfASnapshotOfAnEarlierVersion) {
-  EXPECT_EQ(left_out_in({}), (LeftOut{"applications", "chains", "files", "jobs", "keys", "pins", "queues", "topics",
-                                      "torrents", "users", "views"}));
+  EXPECT_EQ(left_out_in({}), (LeftOut{"applications", "chains", "databases", "files", "jobs", "keys", "pins", "queues",
+                                      "topics", "torrents", "users", "views"}));
 }
 
 }  // namespace asterism::services_test

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "node/built_services.h"
+
 namespace asterism::simulation {
 
 SimulatedCluster::SimulatedCluster(sim::Simulation& simulation, ClusterShape shape, JournalChecker& checker)
@@ -34,9 +36,10 @@ SimulatedCluster::SimulatedCluster(sim::Simulation& simulation, ClusterShape sha
     config.seeds = seeds;
     config.joined = i >= shape_.nodes;
     if (config.joined) config.seeds.push_back({config.id, config.name, config.address, config.rpc_port, config.place});
-    for (const ServiceDescriptor& service : all_services())
-      if (!service.required && !shape_.services.empty() && !shape_.services.contains(service.name))
-        config.turn_off(service);
+    for (const ServiceDescriptor& service : all_services()) {
+      const bool is_chosen = service.required || shape_.services.empty() || shape_.services.contains(service.name);
+      if (!is_chosen || needed_program(service, config.settings)) config.turn_off(service);
+    }
     configs_.push_back(config);
     present_.push_back(!config.joined);
     levels_.push_back(config.joined ? newest_feature_level : shape_.founders_level);

@@ -9,7 +9,7 @@ import pytest
 import requests
 
 from cluster import OTHER_PORT_OFFSET, Cluster, command, nodes_agree, wait_until
-from demo import SERVICES, running_demo
+from demo import ALL_SERVICES, SERVICES, running_demo
 
 
 @pytest.fixture(scope="module")
@@ -27,6 +27,10 @@ def output(*arguments):
 
 def by_service(cluster, asked="status"):
     return {row["name"]: row for row in json.loads(output(asked, "--json", "--data", cluster.data))["services"]}
+
+
+def of_the_demo(cluster, asked="status"):
+    return [row for name, row in by_service(cluster, asked).items() if name in SERVICES]
 
 
 def of_kind(events, kind):
@@ -47,7 +51,7 @@ def test_an_unused_cluster_holds_nothing_and_asking_creates_nothing(real):
     for _ in range(2):
         services = wait_until(lambda: (rows := by_service(real)) and all("holds" in row for row in rows.values()) and rows,
                               60, "all services to answer")
-        assert list(services) == SERVICES
+        assert list(services) == ALL_SERVICES
         for row in services.values():
             assert not any(row["holds"].values()) and row["requests_s"] == 0 and row["leaderless"] == 0, row
     for node in real.nodes:
@@ -56,11 +60,11 @@ def test_an_unused_cluster_holds_nothing_and_asking_creates_nothing(real):
 
 def test_every_service_has_a_part_and_counts(real):
     def all_are_busy(asked):
-        rows = by_service(real, asked).values()
+        rows = of_the_demo(real, asked)
         return all(row[key] > 0 for row in rows for key in ("requests_s", "slow_ms", "received_bytes_s", "sent_bytes_s"))
 
     with running_demo(real) as events:
-        assert sorted(of_kind(events, "made")) == sorted(by_service(real))
+        assert sorted(of_kind(events, "made")) == sorted(SERVICES)
         wait_until(lambda: all_are_busy("status"), 60, "requests of all services in status")
         wait_until(lambda: all_are_busy("top"), 60, "requests of all services in top")
         for event in of_kind(events, "made").values():
@@ -112,7 +116,7 @@ def test_further_runs_make_nothing_twice_also_from_elsewhere(real):
 
 def test_the_shop_survives_a_killed_node_and_lost_majorities_show(real):
     def all_are_served():
-        return all(row["requests_s"] > 0 and row["errors_s"] == 0 == row["leaderless"] for row in by_service(real).values())
+        return all(row["requests_s"] > 0 and row["errors_s"] == 0 == row["leaderless"] for row in of_the_demo(real))
 
     def sold():
         return sum(json.loads(command("app", "call", "asterism_demo", "sold", "--data", real.data).stdout or "{}").values())
@@ -123,7 +127,7 @@ def test_the_shop_survives_a_killed_node_and_lost_majorities_show(real):
         wait_until(lambda: sold() > before + 10, 90, "more orders", every=0.3)
         wait_until(all_are_served, 90, "all services without n1", every=0.3)
     real.kill(1)
-    wait_until(lambda: all(row["leaderless"] > 0 for row in by_service(real).values()), 60, "groups without a leader")
+    wait_until(lambda: all(row["leaderless"] > 0 for row in of_the_demo(real)), 60, "groups without a leader")
 
 
 def test_what_a_user_made_under_the_same_name_is_left_alone(tmp_path):

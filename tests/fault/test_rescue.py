@@ -19,7 +19,7 @@ from load import Load
 from zookeeper import kazoo
 
 SERVICES = {"cluster", "tables", "log", "queues", "keys", "streams", "files", "jobs", "swarms", "content", "applications",
-            "ledgers"}
+            "databases", "ledgers"}
 
 
 @pytest.fixture

@@ -11,7 +11,7 @@ import subprocess
 # Each folder includes only those before it.
 ENGINE = [f"engine/{name}" for name in "base ports runtime storage group raft cluster overlay".split()]
 SERVICES = [f"services/{name}" for name in
-            "tables log queues keys streams files jobs swarms content applications ledgers".split()]
+            "tables log queues keys databases streams files jobs swarms content applications ledgers".split()]
 ORDER = [*ENGINE, "front", *SERVICES, "node", "simulator", "cli"]
 # What no service includes, not even indirectly.
 BEHIND_THE_FRONT = r"src/engine/(raft/\w+|storage/(write_ahead_log|record))\.h"
@@ -31,6 +31,7 @@ PURE = [
     r"services/queues/(openwire/(wire|commands|translation|dispatched)|broker/activemq_names)",
     r"services/keys/((resp|script|store|json|commands)/\w+|redis/hot_keys)",
     r"services/keys/zookeeper/(jute|wire|path|acl|records|change_log|draft|writes|reads|tree|watches|expiry)",
+    r"services/databases/(state|protocol)/\w+",
     r"services/streams/((types|functions|records|dataflow|sql)/\w+|catalog/(schema|options|changes))",
     r"services/streams/postgres/(messages|parameters)",
     r"services/files/(names(_records|_quota|_removed)?|piece_places)",
@@ -389,6 +390,7 @@ def long_functions(tree, exempt):
 SERVICE_WORDS = {
     "tables": r"tables::|cql", "log": r"kafka|topic|LogPage", "queues": r"amqp|describe_queues|QueuesPage",
     "keys": r"\bredis\b|zookeeper|describe_keys|KeysPage", "streams": r"describe_streams|StreamsPage",
+    "databases": r"databases::",
     "files": r"hdfs|trash|describe_files|FilesPage", "jobs": r"describe_jobs|JobsPage",
     "swarms": r"describe_swarms|SwarmsPage", "content": r"describe_content|ipfs|ContentPage",
     "ledgers": r"ledger|ethereum|bitcoin|ChainsPage", "applications": r"applications::|erlang|ApplicationsPage",

@@ -8,7 +8,9 @@ import threading
 
 from cluster import ASTERISM, wait_until
 
+# Those with a part in the demo.
 SERVICES = ["tables", "log", "files", "jobs", "ledgers", "swarms", "applications", "queues", "keys", "streams", "content"]
+ALL_SERVICES = [*SERVICES, "databases"]
 
 
 @contextlib.contextmanager

@@ -309,7 +309,8 @@ void add_own_warnings(const std::vector<NodeAnswer>& answers, Duration asking, b
 void print_unopened_ports(const NodeConfig& node) {
   if (node.data_folder.empty()) return;
   for (const auto& [service, port] : all_ports())
-    if (port.is_added && !node.is_off(service) && node.faces.at(port.name).port == 0)
+    if (port.is_added && (service.ports.front().is_added || !node.is_off(service)) &&
+        node.faces.at(port.name).port == 0)
       print_line(dim(fmt::format("the port for {} is off: {}_port = {} in each node.toml opens it at the next start",
                                  port.clients, port.name, port.standard)));
 }

@@ -13,6 +13,7 @@
 #include "front/command/node_tls.h"
 #include "front/command/output.h"
 #include "front/http/http_client.h"
+#include "node/built_services.h"
 
 namespace asterism {
 
@@ -81,6 +82,18 @@ static bool is_free(RealCore& core, const ServicePort& port, const Address& addr
          (port.transport == ServicePort::Transport::tcp || core.datagrams().bind(address));
 }
 
+/// Why the node cannot serve the port. Empty if it can, or if the port is off.
+static std::string obstacle_to(RealCore& core, const NodeConfig& node, const ServiceDescriptor& service,
+                               const ServicePort& port) {
+  const Address address = node.service_address(port.name);
+  if (address.port == 0) return {};
+  if (const auto program = needed_program(service, node.settings); program && !file_exists(program->path))
+    return fmt::format("{} are not served: {}", service.name, program->advice);
+  if (is_free(core, port, address)) return {};
+  return fmt::format("{} is taken, so {} are not served: {} chooses another port", address.to_string(), port.clients,
+                     port.option());
+}
+
 void Supervisor::turn_off_taken(NodeConfig& config) const {
   for (const auto& [name, why] : services_off_) turn_off_named(config, name);
 }
@@ -95,15 +108,14 @@ Status Supervisor::find_service_ports() {
       return file_exists(fmt::format("{}/data/{}", node.config.data_folder, service.data_folder));
     };
     for (const Node& node : nodes_) {
-      const Address address = node.config.service_address(port.name);
-      if (address.port == 0 || is_free(core_, port, address)) continue;
-      const std::string taken = fmt::format("{} is taken, so {} are not served: {} chooses another port",
-                                            address.to_string(), port.clients, port.option());
+      const std::string obstacle = obstacle_to(core_, node.config, service, port);
+      if (obstacle.empty()) continue;
+      const bool is_optional = port.is_added && &port != &service.ports.front();
       const bool is_needed =
           std::ranges::count(options_.services, service.name) > 0 || std::ranges::any_of(nodes_, holds_data);
-      if (options_.service_ports.contains(std::string(port.name)) || (is_needed && !port.is_added))
-        return fail(ErrorCode::unavailable, "{}", taken);
-      services_off_[port.is_added ? port.name : service.name] = taken;
+      if (options_.service_ports.contains(std::string(port.name)) || (is_needed && !is_optional))
+        return fail(ErrorCode::unavailable, "{}", obstacle);
+      services_off_[is_optional ? port.name : service.name] = obstacle;
       for (Node& each : nodes_) turn_off_taken(each.config);
       break;
     }

@@ -52,7 +52,8 @@ Status apply_ports(NodeConfig& config, const ClusterOptions& options) {
     const bool with_setting = port.setting != nullptr && config.settings.is_set(*port.setting);
     const int number = offset + (chosen ? given->second : with_setting ? port.standard_with_setting : port.standard);
     // Options that have turned a service off in an earlier release still do.
-    const bool is_alone = port.is_added && config.faces.at(service.ports.front().name).port == 0;
+    const bool is_first = &port == &service.ports.front();
+    const bool is_alone = port.is_added && !is_first && config.faces.at(service.ports.front().name).port == 0;
     const bool yields = !chosen && (number > UINT16_MAX || taken.contains(number) || is_alone);
     uint16_t& result = config.faces.at(port.name).port;
     result = 0;
@@ -306,7 +307,9 @@ static bool has_local_layout(const NodeConfig& node) {
 /// See ServicePort::is_added.
 static void keep_added_ports_off(NodeConfig& node, const NodeConfig& before, const ClusterOptions& options) {
   for (const auto& [service, port] : all_ports()) {
-    const bool was_off = before.faces.at(port.name).port == 0 && !before.is_off(service);
+    // A service that is turned on gets all its ports. One that a later release has added must be named for that.
+    const bool may_turn_on = !service.ports.front().is_added || std::ranges::count(options.services, service.name) > 0;
+    const bool was_off = before.faces.at(port.name).port == 0 && !(before.is_off(service) && may_turn_on);
     if (port.is_added && was_off && !options.service_ports.contains(std::string(port.name)))
       node.faces.at(port.name).port = 0;
   }

@@ -1,0 +1,175 @@
+#include "services/databases/protocol/messages.h"
+
+#include <charconv>
+
+namespace asterism::databases {
+
+static constexpr char wal_data_kind = 'w', keepalive_kind = 'k', progress_kind = 'r';
+
+/// Takes the text up to the separator, and the separator.
+static std::string_view take_field(std::string_view& text, char separator) {
+  const std::string_view field = text.substr(0, text.find(separator));
+  text.remove_prefix(std::min(text.size(), field.size() + 1));
+  return field;
+}
+
+Result<TextRow> decode_row(BytesView body) {
+  ByteReader in(body);
+  TextRow row;
+  for (size_t left = in.u16_be(); left > 0 && !in.failed(); --left) row.emplace_back(wire::read_value(in).value_or(""));
+  if (in.failed()) return fail(ErrorCode::invalid_argument, "a malformed row");
+  return row;
+}
+
+Bytes encode_result(const TextRow& row) {
+  constexpr size_t nameless_column_bytes = 19;  // a standby reads neither names nor types
+  Bytes columns, values;
+  ByteWriter(columns).u16_be(static_cast<uint16_t>(row.size()));
+  columns.append(row.size() * nameless_column_bytes, '\0');
+  ByteWriter out(values);
+  out.u16_be(static_cast<uint16_t>(row.size()));
+  for (const std::string& value : row) {
+    out.u32_be(static_cast<uint32_t>(value.size()));
+    out.raw(value);
+  }
+  return encode_message(wire::backend::row_description, columns) + encode_message(wire::backend::data_row, values) +
+         encode_message(wire::backend::command_complete, Bytes("SELECT 1") + '\0');
+}
+
+Error decode_error(BytesView body) {
+  Error error(ErrorCode::unavailable, "");
+  while (!body.empty()) {
+    const std::string_view field = take_field(body, '\0');
+    if (field == "VERROR") error.code = ErrorCode::invalid_argument;
+    if (field.starts_with('M')) error.message = field.substr(1);
+  }
+  return error;
+}
+
+Bytes encode_message(char type, BytesView body) {
+  Bytes bytes;
+  wire::append_message(bytes, type, body);
+  return bytes;
+}
+
+std::string in_quotes(std::string_view text, char quote) {
+  std::string result(1, quote);
+  for (const char each : text) result.append(each == quote ? 2 : 1, each);
+  return result + quote;
+}
+
+Result<uint64_t> parse_unsigned(std::string_view digits, int base) {
+  uint64_t number = 0;
+  const auto [end, error] = std::from_chars(digits.begin(), digits.end(), number, base);
+  if (error != std::errc() || end != digits.end())
+    return fail(ErrorCode::invalid_argument, "'{}' is no number", digits);
+  return number;
+}
+
+std::string position_text(uint64_t position) { return fmt::format("{:X}/{:X}", position >> 32, position & UINT32_MAX); }
+
+Result<uint64_t> parse_position(std::string_view text) {
+  TRY(const uint64_t high, parse_unsigned(take_field(text, '/'), 16));
+  TRY(const uint64_t low, parse_unsigned(text, 16));
+  return high << 32 | low;
+}
+
+std::string history_text(std::span<const uint64_t> switches) {
+  std::string text;
+  for (size_t i = 0; i < switches.size(); ++i)
+    text += fmt::format("{}\t{}\tfailover\n", i + 1, position_text(switches[i]));
+  return text;
+}
+
+Result<uint64_t> parse_last_switch(std::string_view history) {
+  std::string_view line;
+  while (!history.empty()) line = take_field(history, '\n');
+  take_field(line, '\t');
+  return parse_position(take_field(line, '\t'));
+}
+
+Result<ReplicationCommand> ReplicationCommand::decode(BytesView query_body) {
+  std::string_view text = take_field(query_body, '\0');
+  const std::string_view verb = take_field(text, ' ');
+  if (verb == "IDENTIFY_SYSTEM") return ReplicationCommand{.kind = Kind::identify_system};
+  ReplicationCommand command{.kind = Kind::timeline_history};
+  if (verb == "START_REPLICATION") {
+    command.kind = Kind::start_replication;
+    TRY(command.position, parse_position(take_field(text, ' ')));
+    take_field(text, ' ');  // TIMELINE
+  } else if (verb != "TIMELINE_HISTORY") {
+    return fail(ErrorCode::invalid_argument, "the unknown replication command {}", verb);
+  }
+  TRY(command.timeline, parse_unsigned(text));
+  return command;
+}
+
+Bytes WalData::encode() const {
+  Bytes bytes;
+  {
+    wire::MessageWriter out(bytes, wire::backend::copy_data);
+    out.u8(wal_data_kind);
+    out.u64_be(position);
+    out.u64_be(position + wal.size());
+    out.u64_be(0);  // the sender's time
+    out.raw(wal);
+  }
+  return bytes;
+}
+
+Result<WalData> WalData::decode(BytesView body) {
+  ByteReader in(body);
+  const uint8_t kind = in.u8();
+  if (kind == keepalive_kind) return WalData();
+  const uint64_t position = in.u64_be();
+  in.raw(2 * sizeof(uint64_t));  // the sender's end and time
+  if (kind != wal_data_kind || in.failed()) return fail(ErrorCode::invalid_argument, "a malformed message of WAL");
+  return WalData{.position = position, .wal = in.rest()};
+}
+
+Bytes encode_progress(uint64_t position, bool wants_reply) {
+  Bytes body;
+  ByteWriter out(body);
+  out.u8(progress_kind);
+  for (int i = 0; i < 3; ++i) out.u64_be(position);
+  out.u64_be(0);  // the sender's time
+  out.u8(wants_reply);
+  return encode_message(wire::frontend::copy_data, body);
+}
+
+std::optional<uint64_t> decode_replayed(BytesView body) {
+  ByteReader in(body);
+  const uint8_t kind = in.u8();
+  in.raw(2 * sizeof(uint64_t));  // written and flushed
+  const uint64_t replayed = in.u64_be();
+  if (kind != progress_kind || in.failed()) return std::nullopt;
+  return replayed;
+}
+
+void EarlyCommits::scan(BytesView log) {
+  // Both warnings of PostgreSQL's syncrep.c have these words.
+  constexpr std::string_view words = "wait for synchronous replication";
+  tail_ += log;
+  if (tail_.contains(words)) ++count_;
+  tail_.erase(0, tail_.size() - std::min(tail_.size(), words.size() - 1));
+}
+
+AnswerCounter::Counts AnswerCounter::scan(BytesView answers) {
+  constexpr size_t header_bytes = 1 + wire::length_bytes;
+  Counts counts;
+  while (answers.size() > body_left_) {
+    answers.remove_prefix(std::exchange(body_left_, 0));
+    const BytesView part = answers.substr(0, header_bytes - header_.size());
+    header_ += part;
+    answers.remove_prefix(part.size());
+    if (header_.size() < header_bytes) break;
+    counts.requests += header_[0] == wire::backend::ready;
+    counts.errors += header_[0] == wire::backend::error;
+    body_left_ = load_big_endian<uint32_t>(&header_[1]) - wire::length_bytes;
+    header_.clear();
+  }
+  body_left_ -= answers.size();
+  return counts;
+}
+
+}  // namespace asterism::databases

@@ -1,0 +1,83 @@
+// What a node and its PostgreSQL server say to each other: rows, streaming replication, and the server's log. Pure.
+// Decoders take any bytes, and their errors are invalid_argument.
+#pragma once
+
+#include <span>
+
+#include "front/postgres/wire.h"
+
+namespace asterism::databases {
+
+namespace wire = postgres_wire;
+
+/// Values as text; null is empty.
+using TextRow = std::vector<std::string>;
+
+Result<TextRow> decode_row(BytesView body);
+/// RowDescription, DataRow and CommandComplete.
+Bytes encode_result(const TextRow& row);
+/// Of an ErrorResponse: unavailable if it ends the connection, else invalid_argument.
+Error decode_error(BytesView body);
+Bytes encode_message(char type, BytesView body = {});
+/// With ' a literal of SQL, with " an identifier.
+std::string in_quotes(std::string_view text, char quote);
+
+Result<uint64_t> parse_unsigned(std::string_view digits, int base = 10);
+/// "1/A0000F8"
+std::string position_text(uint64_t position);
+Result<uint64_t> parse_position(std::string_view text);
+/// The history file of the timeline that begins at the last of these positions, and that position in such a file.
+std::string history_text(std::span<const uint64_t> switches);
+Result<uint64_t> parse_last_switch(std::string_view history);
+
+/// What a standby asks.
+struct ReplicationCommand {
+  enum class Kind : uint8_t { identify_system, timeline_history, start_replication };
+  Kind kind{};
+  uint64_t timeline = 1, position = 0;
+
+  static Result<ReplicationCommand> decode(BytesView query_body);
+};
+
+// These encoders give a CopyData message, and the decoders take its body.
+
+struct WalData {
+  uint64_t position = 0;
+  BytesView wal{};  // empty in a keepalive
+
+  Bytes encode() const;
+  static Result<WalData> decode(BytesView body);
+};
+
+/// A standby has written, flushed and replayed the WAL up to this position.
+Bytes encode_progress(uint64_t position, bool wants_reply);
+/// None if the standby's message is about something else.
+std::optional<uint64_t> decode_replayed(BytesView body);
+
+/// Finds the warnings of early commits in a server's log, which may be cut anywhere. An early commit is one that
+/// becomes visible before the group has it, because its wait was interrupted.
+class EarlyCommits {
+ public:
+  void scan(BytesView log);
+  /// Rises with each scan that finds any.
+  uint64_t count() const { return count_; }
+
+ private:
+  Bytes tail_;
+  uint64_t count_ = 0;
+};
+
+/// Counts the ends of requests and the errors in a server's answers, which may be cut anywhere.
+class AnswerCounter {
+ public:
+  struct Counts {
+    uint64_t requests = 0, errors = 0;
+  };
+  Counts scan(BytesView answers);
+
+ private:
+  Bytes header_;  // the beginning of a message's type and length
+  size_t body_left_ = 0;
+};
+
+}  // namespace asterism::databases

@@ -1,0 +1,130 @@
+#include "services/databases/server/postmaster.h"
+
+#include "engine/base/utf8.h"
+#include "engine/runtime/programs.h"
+#include "engine/runtime/timeout.h"
+#include "services/databases/server/scripts.h"
+#include "services/databases/settings.h"
+
+namespace asterism::databases {
+
+/// Of what the node's log repeats of PostgreSQL's.
+static constexpr size_t logged_line_bytes_max = 500, logged_lines_per_second = 10, logged_lines_at_once = 100;
+
+ServerPrograms* server_programs(const ServiceContext& context) {
+  auto* programs = dynamic_cast<ServerPrograms*>(context.programs);
+  return programs != nullptr && programs->is_installed(server_path(context.settings)) ? programs : nullptr;
+}
+
+void Postmaster::end(Error cause) {
+  if (status_) status_ = fail(std::move(cause));
+  group.changed.wake_all();
+}
+
+void Postmaster::supervise(Task<Status> task) { tasks_.spawn(end_on_error(std::move(task))); }
+
+Task<void> Postmaster::end_on_error(Task<Status> task) {
+  if (const Status outcome = co_await std::move(task); !outcome) end(outcome.error());
+}
+
+Task<Status> Postmaster::until(std::function<bool()> condition) {
+  while (status_ && !condition()) co_await group.changed.wait();
+  co_return status_;
+}
+
+void Postmaster::kill() {
+  end({ErrorCode::unavailable, "the node stops"});
+  tasks_.cancel();
+  server_.reset();
+}
+
+ProgramOptions Postmaster::options_of(const char* script) const {
+  return {.arguments = {"/bin/sh", "-ec", script::enter, "sh", folder_, script},
+          .environment = {fmt::format("PATH={}:/usr/bin:/bin", context.settings.text(programs_folder)), "TZ=UTC",
+                          fmt::format("PGUSER={}", node_user), fmt::format("PGDATABASE={}", node_database)}};
+}
+
+Result<std::unique_ptr<Program>> Postmaster::launch(const char* script) {
+  return context.programs->start(options_of(script));
+}
+
+Task<Status> Postmaster::finish(Program& script) {
+  Bytes said;
+  while (true) {
+    CO_TRY(const Bytes more, co_await read(script, ProgramOutput::error));
+    if (more.empty()) break;
+    said += more;
+    said.erase(0, said.size() - std::min(said.size(), logged_line_bytes_max));
+  }
+  CO_TRY(const ProgramEnd ending, co_await wait(script));
+  if (ending.succeeded()) co_return Status();
+  std::ranges::replace(said, '\n', ' ');
+  co_return fail(ErrorCode::io, "a program has failed: {}", to_utf8(said));
+}
+
+Task<Status> Postmaster::run(const char* script) {
+  CO_TRY(const auto program, launch(script));
+  co_return co_await finish(*program);
+}
+
+Result<std::unique_ptr<Listener>> Postmaster::listen_for_standby() { return programs_.listen(folder_ + sender_socket); }
+
+Status Postmaster::start() {
+  TRY(server_, programs_.start_server(options_of(script::serve)));
+  supervise(follow_log());
+  return {};
+}
+
+Task<Status> Postmaster::follow_log() {
+  while (true) {
+    CO_TRY_STATUS(co_await async<void>([&](auto done) { server_->wait_for_log(std::move(done)); }));
+    CO_TRY_STATUS(read_log());
+  }
+}
+
+Status Postmaster::read_log() {
+  TRY(const Bytes text, server_->take_log());
+  if (text.empty()) return {};
+  early_commits_.scan(text);
+  BytesView rest = text;
+  while (!rest.empty() && logged_lines_.take(context.executor.now(), logged_lines_per_second, logged_lines_at_once)) {
+    const BytesView line = rest.substr(0, rest.find('\n'));
+    context.log.info("PostgreSQL: {}", to_utf8(line.substr(0, logged_line_bytes_max)));
+    rest.remove_prefix(std::min(rest.size(), line.size() + 1));
+  }
+  return {};
+}
+
+Result<uint64_t> Postmaster::early_commits() {
+  if (status_ && !(read_log() && server_->lives())) end({ErrorCode::closed, "the server has ended"});
+  if (!status_) return fail(status_.error());
+  return early_commits_.count();
+}
+
+Task<Result<std::unique_ptr<Stream>>> Postmaster::connect() {
+  if (!server_) co_return fail(ErrorCode::unavailable, "PostgreSQL does not run");
+  CO_TRY(auto stream, server_->connect(folder_ + server_socket));
+  // A login may wait for a client's lock, but a server that works refuses TLS at once.
+  CO_TRY_STATUS(co_await write_all(*stream, wire::encode_start({.code = wire::tls_request_code})));
+  const Result<Bytes> answer = co_await with_timeout(patience(), read_some(*stream, 1));
+  if (answer && *answer == "N") co_return stream;
+  const Error refusal(ErrorCode::unavailable, "PostgreSQL takes no connections");
+  if (!answer && answer.error().code == ErrorCode::timeout) end(refusal);
+  co_return fail(refusal);
+}
+
+Task<Result<std::unique_ptr<Link>>> Postmaster::log_in(Use use) {
+  CO_TRY(auto stream, co_await connect());
+  auto link = std::make_unique<Link>(std::move(stream));
+  const wire::StartPacket packet{
+      .code = wire::protocol_3_0,
+      .parameters = {{"user", node_user},
+                     {"database", node_database},
+                     {"replication", use == Use::sql ? "false" : "true"},
+                     {"standard_conforming_strings", "on"},
+                     {"application_name", use == Use::synchronous_standby ? synchronous_name : node_user}}};
+  CO_TRY_STATUS(co_await link->exchange(wire::encode_start(packet)));
+  co_return link;
+}
+
+}  // namespace asterism::databases

@@ -1,0 +1,68 @@
+// One run of PostgreSQL on this node: its processes, its log, and the tasks that it cannot do without.
+#pragma once
+
+#include "engine/base/token_bucket.h"
+#include "engine/ports/server_programs.h"
+#include "front/service/service.h"
+#include "services/databases/server/instance_group.h"
+#include "services/databases/server/link.h"
+
+namespace asterism::databases {
+
+/// Null if this node cannot run PostgreSQL.
+ServerPrograms* server_programs(const ServiceContext& context);
+
+class Postmaster {
+ public:
+  Postmaster(const ServiceContext& service, InstanceGroup& of, ServerPrograms& programs)
+      : context(service), group(of), programs_(programs), tasks_(service.executor) {}
+
+  /// Any failure ends the run. The first one counts.
+  const Status& status() const { return status_; }
+  void end(Error cause);
+  /// Runs the task until kill(). Its error ends the run.
+  void supervise(Task<Status> task);
+  /// Checks the condition whenever InstanceGroup::changed is woken. Errors: status().
+  Task<Status> until(std::function<bool()> condition);
+  /// Not for a task that it supervises.
+  void kill();
+  /// For how long the server may be silent. It is long where no standby could take over.
+  Duration patience() const { return group.replicas().size() > 1 ? 5s : 60s; }
+
+  // For those of scripts.h. An error has the end of the script's standard error.
+  Result<std::unique_ptr<Program>> launch(const char* script);
+  static Task<Status> finish(Program& script);
+  Task<Status> run(const char* script);
+
+  Result<std::unique_ptr<Listener>> listen_for_standby();
+  /// Does not wait until the server takes connections.
+  Status start();
+  /// The server awaits a start-up packet on the stream.
+  Task<Result<std::unique_ptr<Stream>>> connect();
+  enum class Use : uint8_t { sql, replication, synchronous_standby };
+  /// As the node's superuser.
+  Task<Result<std::unique_ptr<Link>>> log_in(Use use);
+
+  /// EarlyCommits::count() of all that the server has logged by now. Fails if the postmaster has died, since commits
+  /// then become visible without a warning.
+  Result<uint64_t> early_commits();
+
+  const ServiceContext& context;
+  InstanceGroup& group;
+
+ private:
+  ProgramOptions options_of(const char* script) const;
+  Task<void> end_on_error(Task<Status> task);
+  Task<Status> follow_log();
+  Status read_log();
+
+  ServerPrograms& programs_;
+  const std::string folder_ = context.disk_path + "/databases/0";
+  Status status_;
+  std::unique_ptr<ServerProgram> server_;
+  EarlyCommits early_commits_;
+  TokenBucket logged_lines_;
+  TaskGroup tasks_;
+};
+
+}  // namespace asterism::databases

@@ -1,0 +1,157 @@
+#include "services/databases/server/primary.h"
+
+#include "engine/runtime/programs.h"
+#include "engine/runtime/timeout.h"
+#include "services/databases/server/scripts.h"
+
+namespace asterism::databases {
+
+static constexpr Duration start_poll = 20ms, base_retry = 10s;
+/// The columns of IDENTIFY_SYSTEM.
+static constexpr size_t system_id_column = 0, flushed_column = 2, identity_columns = 3;
+
+Task<Status> Primary::start(Instance claimed) {
+  const bool is_promoted = !claimed.bases().empty();
+  const uint32_t timeline = is_promoted ? latest_timeline(claimed) + 1 : 1;
+  wal_.instance = std::move(claimed);
+  server_.supervise(keep_lease());
+  server_.supervise(settle_early_commits());
+
+  auto logged_in = co_await server_.log_in(Postmaster::Use::synchronous_standby);
+  while (!logged_in) {
+    co_await sleep_for(start_poll);
+    logged_in = co_await server_.log_in(Postmaster::Use::synchronous_standby);
+  }
+  Link& link = **logged_in;
+  CO_TRY_STATUS(co_await link.query("CREATE_REPLICATION_SLOT asterism TEMPORARY PHYSICAL RESERVE_WAL"));
+  uint64_t position = 0;
+  if (is_promoted) {
+    CO_TRY(const TextRow history, co_await link.query(fmt::format("TIMELINE_HISTORY {}", timeline), 2));
+    CO_TRY(position, parse_last_switch(history[1]));
+  } else {
+    CO_TRY(position, co_await begin_data(link));
+  }
+  CO_TRY_STATUS(co_await link.query(
+      fmt::format("START_REPLICATION SLOT asterism {} TIMELINE {}", position_text(position), timeline)));
+  server_.supervise(wal_.run(std::move(*logged_in), position, is_promoted));
+
+  CO_TRY_STATUS(co_await await_group());
+  if (!is_promoted) CO_TRY_STATUS(co_await store_base());
+  server_.supervise(keep_base());
+  co_return Status();
+}
+
+/// Yields the position at which the group's WAL begins.
+Task<Result<uint64_t>> Primary::begin_data(Link& link) {
+  CO_TRY(const TextRow identity, co_await link.query("IDENTIFY_SYSTEM", identity_columns));
+  CO_TRY(const uint64_t flushed, parse_position(identity[flushed_column]));
+  CO_TRY(const TextRow version, co_await link.query("SHOW server_version", 1));
+  Command command;
+  Command::Begin& begin = *command.mutable_begin();
+  begin.mutable_origin()->set_system_id(identity[system_id_column]);
+  begin.mutable_origin()->set_server_version(version[0]);
+  begin.mutable_origin()->set_segment_bytes(created_segment_bytes);
+  // The segment of the last byte, so that there is WAL to commit.
+  begin.set_position((flushed - 1) / created_segment_bytes * created_segment_bytes);
+  CO_TRY_STATUS(co_await wal_.propose(command));
+  co_return begin.position();
+}
+
+/// Asks on a replication connection, which no client's lock can hold up.
+Task<Result<uint64_t>> Primary::flushed_position() {
+  CO_TRY(const auto link, co_await server_.log_in(Postmaster::Use::replication));
+  CO_TRY(const TextRow identity, co_await link->query("IDENTIFY_SYSTEM", identity_columns));
+  co_return parse_position(identity[flushed_column]);
+}
+
+/// Waits until the group has all WAL that the server has flushed by now, and yields its end.
+Task<Result<uint64_t>> Primary::await_group() {
+  CO_TRY(const uint64_t flushed, co_await with_timeout(server_.patience(), flushed_position()));
+  CO_TRY_STATUS(co_await server_.until([&] { return wal_.committed() >= flushed; }));
+  co_return flushed;
+}
+
+Task<Status> Primary::admit_answers() {
+  CO_TRY(const uint64_t early_commits, server_.early_commits());
+  const Gate::Ticket ticket{.at = server_.context.executor.now(), .early_commits = early_commits};
+  gate_.arrive(ticket);
+  if (gate_.wants_renewal() || gate_.wants_settling()) server_.group.changed.wake_all();
+  if (gate_.admits(ticket)) co_return Status();
+  co_return co_await server_.until([&] { return gate_.admits(ticket); });
+}
+
+Task<Status> Primary::keep_lease() {
+  InstanceGroup& group = server_.group;
+  const uint64_t epoch = wal_.instance.epoch();
+  const auto is_due = [&] { return gate_.wants_renewal() || group.known().epoch() > epoch; };
+  while (true) {
+    CO_TRY_STATUS(co_await server_.until([&] { return is_due() || !group.has_replica(); }));
+    // An idle primary whose replica has moved away learns only by asking that it was deposed.
+    if (!is_due()) (void)co_await with_timeout(server_.patience(), server_.until(is_due));
+    const Instant sent_at = server_.context.executor.now();
+    CO_TRY(const Instance latest, co_await group.fetch(2 * server_.patience()));
+    if (latest.epoch() != epoch) co_return fail(ErrorCode::wrong_epoch, "the primary has changed");
+    gate_.renew(sent_at);
+    group.changed.wake_all();
+  }
+}
+
+Task<Status> Primary::settle_early_commits() {
+  while (true) {
+    CO_TRY_STATUS(co_await server_.until([this] { return gate_.wants_settling(); }));
+    CO_TRY(const uint64_t early_commits, server_.early_commits());
+    const Result<uint64_t> settled = co_await await_group();
+    // Clients may have taken all connections for a moment, which must not end the server.
+    if (!settled && settled.error().code != ErrorCode::timeout) {
+      co_await sleep_for(start_poll);
+      continue;
+    }
+    if (!settled) co_return fail(settled.error());
+    gate_.settle(early_commits);
+    server_.group.changed.wake_all();
+  }
+}
+
+Task<Status> Primary::keep_base() {
+  while (true) {
+    CO_TRY_STATUS(co_await server_.until([this] { return is_base_due(wal_.instance); }));
+    const Status stored = co_await store_base();
+    trouble_ = stored ? "" : "the WAL grows, since no base backup is stored: " + stored.error().message;
+    if (stored) continue;
+    server_.context.log.warning("{}", trouble_);
+    co_await sleep_for(base_retry);
+  }
+}
+
+Task<Status> Primary::store_base() {
+  Command begin, end;
+  begin.set_begin_base(true);
+  CO_TRY_STATUS(co_await wal_.propose(begin));
+  CO_TRY(const auto packer, server_.launch(script::pack));
+  CO_TRY_STATUS(co_await store_pieces(*packer));
+  CO_TRY_STATUS(co_await Postmaster::finish(*packer));
+
+  CO_TRY(const auto link, co_await server_.log_in(Postmaster::Use::sql));
+  CO_TRY(const TextRow size, co_await link->query("SELECT sum(pg_database_size(oid)) FROM pg_database", 1));
+  CO_TRY(const uint64_t data_bytes, parse_unsigned(size[0]));
+  CO_TRY(const uint64_t consistent_at, co_await await_group());
+  end.mutable_end_base()->set_end(consistent_at);
+  end.mutable_end_base()->set_data_bytes(data_bytes);
+  end.mutable_end_base()->set_time_us(server_.context.clock.wall_now().us);
+  co_return co_await wal_.propose(end);
+}
+
+Task<Status> Primary::store_pieces(Program& packer) {
+  for (bool has_ended = false; !has_ended;) {
+    Command command;
+    while (!has_ended && command.base_piece().size() < piece_bytes) {
+      CO_TRY(const Bytes more, co_await read(packer, ProgramOutput::standard));
+      command.mutable_base_piece()->append(more);
+      has_ended = more.empty();
+    }
+    if (!command.base_piece().empty()) CO_TRY_STATUS(co_await wal_.propose(std::move(command)));
+  }
+  co_return Status();
+}
+
+}  // namespace asterism::databases

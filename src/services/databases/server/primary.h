@@ -1,0 +1,36 @@
+// What the node of the primary does: it stores WAL and base backups in the group, and guards the answers to clients.
+#pragma once
+
+#include "services/databases/server/wal_receiver.h"
+
+namespace asterism::databases {
+
+class Primary {
+ public:
+  explicit Primary(Postmaster& server) : server_(server) {}
+
+  /// `claimed` is the outcome of this node's claim. The server was just promoted; or it starts on a new folder, if the
+  /// instance has no base backup. Completes when the group holds all that the server has.
+  Task<Status> start(Instance claimed);
+  /// Completes when all answers that were read from the server before the call may go to their clients.
+  Task<Status> admit_answers();
+  /// Why the latest base backup has failed, if it has.
+  const std::string& trouble() const { return trouble_; }
+
+ private:
+  Task<Result<uint64_t>> begin_data(Link& link);
+  Task<Result<uint64_t>> flushed_position();
+  Task<Result<uint64_t>> await_group();
+  Task<Status> store_base();
+  Task<Status> store_pieces(Program& packer);
+  Task<Status> keep_base();
+  Task<Status> keep_lease();
+  Task<Status> settle_early_commits();
+
+  Postmaster& server_;
+  Gate gate_;
+  WalReceiver wal_{server_, gate_};
+  std::string trouble_;
+};
+
+}  // namespace asterism::databases

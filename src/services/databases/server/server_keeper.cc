@@ -1,0 +1,142 @@
+#include "services/databases/server/server_keeper.h"
+
+#include "engine/runtime/timeout.h"
+#include "services/databases/server/scripts.h"
+#include "services/databases/settings.h"
+
+namespace asterism::databases {
+
+static constexpr Duration restart_delay_least = 200ms, restart_delay_most = 10s;
+/// Other standbys wait so long with their claim. The group's leader commits with the fewest messages.
+static constexpr Duration leaders_head_start = 300ms, successors_head_start = 3s;
+static constexpr Duration claim_limit = 5s, end_sessions_limit = 1s, primary_start_limit = 60s;
+
+ServerKeeper::ServerKeeper(const ServiceContext& context, InstanceGroup& group)
+    : context_(context), group_(group), tasks_(context.executor) {
+  context.member.rpc.handle(method::report,
+                            [this](RpcRequest) { return finished<Result<Bytes>>(report().SerializeAsString()); });
+  context.member.rpc.handle(method::list, [this](RpcRequest call) { return list_databases(call.deadline); });
+}
+
+void ServerKeeper::start() {
+  ServerPrograms* programs = server_programs(context_);
+  trouble_ = programs != nullptr ? "" : missing_server(context_.settings);
+  if (programs != nullptr) tasks_.spawn(keep_running(*programs));
+}
+
+void ServerKeeper::stop() {
+  tasks_.cancel();
+  end_run();
+}
+
+void ServerKeeper::end_run() {
+  if (!run_) return;
+  run_->server.kill();
+  run_->standby.stop();
+  run_.reset();
+}
+
+Task<void> ServerKeeper::keep_running(ServerPrograms& programs) {
+  Duration delay = restart_delay_least;
+  while (true) {
+    while (!group_.has_replica()) co_await group_.changed.wait();
+    run_ = std::make_shared<ServerRun>(context_, group_, programs);
+    run_->server.supervise(become_primary(*run_));
+    const Error cause = (co_await run_->server.until([] { return false; })).error();
+
+    const bool is_regular = cause.code == ErrorCode::wrong_epoch;
+    const bool has_failed_to_start = !is_regular && run_->role == Report::STARTING;
+    trouble_ = has_failed_to_start ? "PostgreSQL does not start: " + cause.message : "";
+    delay = has_failed_to_start ? std::min(2 * delay, restart_delay_most) : restart_delay_least;
+    if (is_regular)
+      context_.log.info("PostgreSQL is built anew: {}", cause.message);
+    else
+      context_.log.warning("PostgreSQL has failed, and is built anew: {}", cause.message);
+    end_run();
+    co_await sleep_for(delay);
+    if (!group_.has_replica()) (void)co_await Postmaster(context_, group_, programs).run(script::clear);
+  }
+}
+
+Task<Status> ServerKeeper::become_primary(ServerRun& run) {
+  Postmaster& server = run.server;
+  CO_TRY_STATUS(co_await server.run(script::clear));
+  const auto has_data = [this] { return !group_.known().bases().empty(); };
+  CO_TRY_STATUS(co_await server.until([&] { return has_data() || (may_claim_ && is_vacant(group_.known())); }));
+  const bool is_new = !has_data();
+  Task<Result<Instance>> election = is_new ? claim(run) : follow_until_elected(run);
+  CO_TRY(Instance claimed, co_await std::move(election));
+  const Instant former_lease_end = context_.executor.now() + Gate::takeover_wait;
+
+  run.role = Report::STARTING;
+  if (is_new) {
+    CO_TRY_STATUS(co_await server.run(script::create));
+    CO_TRY_STATUS(server.start());
+  } else {
+    CO_TRY_STATUS(co_await server.run(script::promote));
+    run.standby.stop();
+  }
+  CO_TRY_STATUS(co_await with_timeout(primary_start_limit, run.primary.start(std::move(claimed))));
+  co_await sleep_until(former_lease_end);
+  run.role = Report::PRIMARY;
+  context_.log.info("PostgreSQL is the primary, in epoch {}", run.epoch);
+  co_return Status();
+}
+
+Task<Result<Instance>> ServerKeeper::follow_until_elected(ServerRun& run) {
+  CO_TRY_STATUS(co_await run.standby.start());
+  run.role = Report::STANDBY;
+  trouble_.clear();
+  const auto is_open = [this] { return may_claim_ && is_vacant(group_.known()); };
+  while (true) {
+    CO_TRY_STATUS(co_await run.server.until(is_open));
+    // A reader could hold up the replay, and could write after a promotion.
+    if (run.sessions > 0) (void)co_await with_timeout(end_sessions_limit, run.catalog.end_sessions());
+    // A server that hangs must not win.
+    CO_TRY_STATUS(co_await run.server.connect());
+    CO_TRY_STATUS(co_await run.server.until([&] { return !is_open() || run.standby.has_replayed_all(); }));
+    if (!is_open()) continue;
+    Result<Instance> claimed = co_await claim(run);
+    if (claimed) co_return claimed;
+    co_await sleep_for(restart_delay_least);
+  }
+}
+
+/// Of the vacancy that the replica shows at the call. No WAL is added during a vacancy.
+Task<Result<Instance>> ServerKeeper::claim(ServerRun& run) {
+  const uint64_t epoch = group_.known().epoch();
+  const NodeId successor{group_.known().successor()};
+  if (successor && successor != context_.self) co_await sleep_for(successors_head_start);
+  if (!successor && !group_.is_leader()) co_await sleep_for(leaders_head_start);
+  Command command;
+  command.set_claim(context_.self.value);
+  // The leader may ask for the report before the outcome is here.
+  run.epoch = epoch + 1;
+  Result<Instance> claimed = co_await group_.propose(epoch, command, claim_limit);
+  if (!claimed) run.epoch = 0;
+  co_return claimed;
+}
+
+Result<std::shared_ptr<ServerRun>> ServerKeeper::serving_as(Report::Role role) const {
+  if (run_ && run_->role == role) return run_;
+  return fail(ErrorCode::unavailable, "{}", trouble_.empty() ? "PostgreSQL is starting" : trouble_);
+}
+
+Report ServerKeeper::report() const {
+  Report report;
+  report.set_trouble(trouble_);
+  if (!run_) return report;
+  if (run_->role != Report::STARTING) report.set_trouble(run_->primary.trouble());
+  report.set_role(run_->role);
+  report.set_epoch(run_->epoch);
+  report.set_replayed(run_->standby.replayed());
+  report.set_sessions(run_->sessions);
+  return report;
+}
+
+Task<Result<Bytes>> ServerKeeper::list_databases(Instant deadline) {
+  CO_TRY(const auto run, serving_as(Report::PRIMARY));
+  co_return co_await with_deadline(deadline, run->catalog.list_databases());
+}
+
+}  // namespace asterism::databases

@@ -1,0 +1,56 @@
+// Keeps PostgreSQL running on a node that has a replica of the group: as a standby, until it wins a vacancy.
+#pragma once
+
+#include "services/databases/server/catalog.h"
+#include "services/databases/server/primary.h"
+#include "services/databases/server/standby.h"
+
+namespace asterism::databases {
+
+using proto::Report;
+
+/// One run of the server. Sessions share it, so it may outlive its processes.
+struct ServerRun {
+  ServerRun(const ServiceContext& context, InstanceGroup& group, ServerPrograms& programs)
+      : server(context, group, programs) {}
+
+  Postmaster server;
+  Standby standby{server};
+  Primary primary{server};
+  Catalog catalog{server};
+  Report::Role role = Report::STARTING;
+  uint64_t epoch = 0;  // that it has claimed, or is claiming
+  uint32_t sessions = 0;
+};
+
+class ServerKeeper {
+ public:
+  ServerKeeper(const ServiceContext& context, InstanceGroup& group);
+  ~ServerKeeper() { stop(); }
+
+  void start();
+  void stop();
+  /// The node is about to stop.
+  void claim_no_more() { may_claim_ = false; }
+
+  /// Errors: unavailable.
+  Result<std::shared_ptr<ServerRun>> serving_as(Report::Role role) const;
+  Report report() const;
+
+ private:
+  Task<void> keep_running(ServerPrograms& programs);
+  Task<Status> become_primary(ServerRun& run);
+  Task<Result<Instance>> follow_until_elected(ServerRun& run);
+  Task<Result<Instance>> claim(ServerRun& run);
+  Task<Result<Bytes>> list_databases(Instant deadline);
+  void end_run();
+
+  const ServiceContext& context_;
+  InstanceGroup& group_;
+  std::shared_ptr<ServerRun> run_;
+  std::string trouble_ = "the service is off on this node";  // why no server serves
+  bool may_claim_ = true;
+  TaskGroup tasks_;
+};
+
+}  // namespace asterism::databases

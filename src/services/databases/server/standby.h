@@ -1,0 +1,39 @@
+// Builds a standby from this node's replica of the group, and sends it the committed WAL as a primary would.
+#pragma once
+
+#include "services/databases/server/postmaster.h"
+
+namespace asterism::databases {
+
+class Standby {
+ public:
+  explicit Standby(Postmaster& server) : server_(server), group_(server.group), sending_(server.context.executor) {}
+
+  /// The replica must have a base backup. Completes when the server has replayed what the replica had at the call.
+  Task<Status> start();
+  void stop() { sending_.cancel(); }
+
+  uint64_t replayed() const { return replayed_; }
+  /// Errors: wrong_epoch if the replica is gone, or its data was replaced.
+  Status check_source() const;
+  bool has_replayed_all() const;
+  /// Waits until the server has all that was committed `max_lag` before the call. Errors: timeout, wrong_epoch.
+  Task<Status> catch_up(Duration max_lag);
+
+ private:
+  Task<Status> unpack(proto::Base base);
+  Task<void> accept_all(std::unique_ptr<Listener> listener);
+  Task<Status> converse(Link& link);
+  Result<Bytes> answer(const ReplicationCommand& command) const;
+  Task<void> send_timeline(Link& link, uint32_t timeline, uint64_t position);
+  Task<Result<Bytes>> next_wal(uint32_t timeline, uint64_t position);
+
+  Postmaster& server_;
+  InstanceGroup& group_;
+  uint64_t generation_ = 0;  // of the data that it was built from
+  uint64_t replayed_ = 0;
+  std::optional<Instant> current_at_;  // the server has all that was committed before this time
+  TaskGroup sending_;
+};
+
+}  // namespace asterism::databases

@@ -1,0 +1,22 @@
+// Where PostgreSQL's programs are.
+#pragma once
+
+#include "front/service/service_settings.h"
+
+namespace asterism::databases {
+
+inline constexpr ServiceSetting programs_folder{
+    .name = "postgresql_programs",
+    .standard = "/usr/lib/postgresql/15/bin",
+    .option = "--postgresql-programs",
+    .help = "The folder of PostgreSQL's programs (Debian's, of version 15)"};
+
+inline std::string server_path(const ServiceSettings& settings) {
+  return std::string(settings.text(programs_folder)) + "/postgres";
+}
+
+inline std::string missing_server(const ServiceSettings& settings) {
+  return server_path(settings) + " is missing: install postgresql-15 as docs/databases.md says";
+}
+
+}  // namespace asterism::databases

@@ -1,0 +1,162 @@
+#include "services/databases/state/store.h"
+
+#include <gtest/gtest.h>
+
+namespace asterism::databases {
+
+namespace {
+
+constexpr uint64_t segment = 1 << 20, first_record = segment + 40;
+
+/// A record of WAL that lies within one page.
+Bytes record(uint32_t length, char filling) {
+  Bytes bytes;
+  ByteWriter(bytes).u32_le(length);
+  bytes.resize(length, filling);
+  return bytes;
+}
+
+class Store : public testing::Test {
+ protected:
+  /// Node 1 is the primary, and the WAL has the header of its first page.
+  Store() {
+    EXPECT_TRUE(claim(1));
+    EXPECT_TRUE(begin());
+    EXPECT_TRUE(append(segment, Bytes(40, 'h')));
+    EXPECT_TRUE(store_base("first"));
+  }
+
+  Instance instance() const { return read_instance(map).value(); }
+
+  Result<Instance> run(const std::function<void(Command&)>& fill) {
+    Command command;
+    command.set_epoch(instance().epoch());
+    fill(command);
+    return apply_command(map, instance(), command);
+  }
+  Result<Instance> claim(uint32_t node) {
+    return run([&](Command& it) { it.set_claim(node); });
+  }
+  Result<Instance> vacate() {
+    return run([](Command& it) { it.set_vacate(0); });
+  }
+  Result<Instance> begin() {
+    return run([](Command& it) {
+      it.mutable_begin()->mutable_origin()->set_segment_bytes(segment);
+      it.mutable_begin()->set_position(segment);
+    });
+  }
+  Result<Instance> append(uint64_t position, const Bytes& wal, bool begins_timeline = false) {
+    return run([&](Command& it) {
+      it.mutable_append()->set_position(position);
+      it.mutable_append()->set_wal(wal);
+      it.mutable_append()->set_begins_timeline(begins_timeline);
+    });
+  }
+  Result<Instance> store_base(const Bytes& piece, uint64_t lacking_wal_bytes = 0) {
+    TRY_STATUS(run([](Command& it) { it.set_begin_base(true); }));
+    TRY_STATUS(run([&](Command& it) { it.set_base_piece(piece); }));
+    collect();
+    return run([&](Command& it) { it.mutable_end_base()->set_end(instance().wal_end() + lacking_wal_bytes); });
+  }
+  void collect() {
+    while (instance().has_garbage()) ASSERT_TRUE(run([](Command& it) { it.set_collect(true); }));
+  }
+  Bytes wal_at(uint64_t position, size_t bytes_max = segment) const {
+    return read_wal(map, instance(), position, bytes_max).value_or("none");
+  }
+
+  InMemoryMap map;
+};
+
+TEST_F(Store, ADeposedPrimaryAppendsNothing) {
+  const auto append_in_first_epoch = [](Command& it) {
+    it.set_epoch(1);
+    it.mutable_append()->set_position(first_record);
+    it.mutable_append()->set_wal("late");
+  };
+  ASSERT_TRUE(vacate());
+  EXPECT_EQ(run(append_in_first_epoch).error().code, ErrorCode::wrong_epoch);
+  ASSERT_TRUE(claim(1));
+  EXPECT_EQ(run(append_in_first_epoch).error().code, ErrorCode::wrong_epoch);
+  EXPECT_EQ(instance().wal_end(), first_record);
+}
+
+TEST_F(Store, OneNodeWinsAVacancyAndCannotCreateTheDataAgain) {
+  EXPECT_FALSE(claim(2));
+  ASSERT_TRUE(vacate());
+  EXPECT_TRUE(claim(2));
+  EXPECT_FALSE(claim(3));
+  EXPECT_FALSE(begin());
+}
+
+TEST_F(Store, WalHasNoGapAndIsReadFromAnyPosition) {
+  ASSERT_TRUE(append(first_record, "abc"));
+  EXPECT_FALSE(append(first_record + 2, "x"));
+  EXPECT_FALSE(append(first_record + 4, "x"));
+  ASSERT_TRUE(append(first_record + 3, "defg"));
+  for (size_t from = 0; from < 7; ++from)
+    for (size_t size = 1; size < 9; ++size)
+      EXPECT_EQ(wal_at(first_record + from, size), Bytes("abcdefg").substr(from, size));
+  EXPECT_EQ(wal_at(first_record + 7), "none");
+  EXPECT_EQ(wal_at(segment - 1), "none");
+}
+
+TEST_F(Store, ATimelineDropsAPartOfARecordButNoWholeOne) {
+  ASSERT_TRUE(append(first_record, record(32, 'a') + record(64, 'b').substr(0, 56)));
+  EXPECT_FALSE(append(first_record, record(32, 'c'), true));
+  ASSERT_TRUE(append(first_record + 32, record(32, 'c'), true));
+  EXPECT_EQ(latest_timeline(instance()), 2);
+  EXPECT_EQ(wal_at(first_record), record(32, 'a'));
+  EXPECT_EQ(wal_at(first_record + 32), record(32, 'c'));
+}
+
+TEST_F(Store, TheHeadersOfPagesAreNoPartOfARecord) {
+  ASSERT_TRUE(append(first_record, record(segment, 'a') + Bytes(127 * 24 + 40 - 1, 'a')));
+  EXPECT_TRUE(is_behind_last_record(map, instance(), segment).value());
+  ASSERT_TRUE(append(instance().wal_end(), "a"));
+  EXPECT_FALSE(is_behind_last_record(map, instance(), segment).value());
+}
+
+TEST_F(Store, ATimelineMayBeginAtTheNextSegment) {
+  EXPECT_FALSE(append(3 * segment, "new", true));
+  ASSERT_TRUE(append(2 * segment, "new", true));
+  EXPECT_EQ(wal_at(first_record), Bytes(segment - 40, '\0'));
+  EXPECT_EQ(wal_at(2 * segment), "new");
+}
+
+TEST_F(Store, ABaseBackupReplacesTheOlderOneOnlyWithAllItsWal) {
+  while (instance().wal_end() < 2 * segment) ASSERT_TRUE(append(instance().wal_end(), Bytes(500, 'a')));
+  EXPECT_FALSE(store_base("early", 1));
+  EXPECT_EQ(read_piece(map, instance().bases(0), 0).value(), "first");
+  EXPECT_EQ(wal_at(segment, 1), "h");
+  ASSERT_TRUE(store_base("second"));
+  collect();
+  EXPECT_EQ(read_piece(map, instance().bases(0), 0).value(), "second");
+  EXPECT_EQ(wal_at(2 * segment, 1), "a");
+  EXPECT_EQ(map.size(), 3);  // the record, the piece, and one run of WAL
+}
+
+TEST_F(Store, ARestoreKeepsPrimariesOutUntilItsBaseBackupIsWhole) {
+  ASSERT_TRUE(run([](Command& it) { it.set_begin_restore(true); }));
+  ASSERT_TRUE(begin());
+  ASSERT_TRUE(append(segment, "other"));
+  EXPECT_FALSE(claim(2));
+  ASSERT_TRUE(store_base("restored"));
+  EXPECT_TRUE(claim(2));
+  EXPECT_EQ(wal_at(segment), "other");
+  EXPECT_EQ(map.size(), 3);
+}
+
+TEST_F(Store, KeysHaveTheirReleasedForm) {
+  std::string keys;
+  ASSERT_TRUE(map.scan("", "z", [&](BytesView key, BytesView) {
+    keys += to_hex(key) + " ";
+    return true;
+  }));
+  EXPECT_EQ(keys, "6200000000000000010000000000000000 69 770000000000000001000000010000000000100028 ");
+}
+
+}  // namespace
+
+}  // namespace asterism::databases
