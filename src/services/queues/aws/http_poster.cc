@@ -114,6 +114,11 @@ class HttpSubscriber {
     if (!message) co_return dead_letter_retry;
     // Another protocol has published it to the topic before the endpoint has agreed.
     if (is_pending(binding_) && !is_confirmation(*message)) co_return std::nullopt;
+    if (message->is_large()) {
+      warn(fmt::format("a message of {} bytes is too large to post, and stays in the queue {}", message->body_bytes(),
+                       name_));
+      co_return dead_letter_retry;
+    }
     const Result<HttpResponse> response = co_await http_call(*network_, request_for(*message, leased.handle()));
     if (response && response->status / 100 == 2) {
       ++broker_.delivered;
