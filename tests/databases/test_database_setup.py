@@ -30,6 +30,9 @@ def test_clients_log_in_as_roles_over_tls(tmp_path):
             connect(cluster, **grace | {"dbname": "other"})
         with connect(cluster, **grace) as superuser:
             superuser.execute("TABLE salaries")
+            superuser.execute("SET allow_in_place_tablespaces = on")
+            with pytest.raises(psycopg.Error, match="Permission denied"):
+                superuser.execute("CREATE TABLESPACE elsewhere LOCATION ''")
             cql("ALTER ROLE grace WITH SUPERUSER = false")
             with pytest.raises(psycopg.OperationalError):
                 superuser.execute("TABLE salaries")

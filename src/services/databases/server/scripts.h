@@ -68,6 +68,7 @@ tar --extract --gzip --touch --directory "$PGDATA"
 /// docs/design/databases.md gives the reasons for the settings.
 inline constexpr const char* serve = R"sh(
 flock 9
+chmod 500 "$PGDATA/pg_tblspc" # CREATE TABLESPACE must fail: no other server could replay it
 {
   until memory=$(sed -n 7p "$PGDATA/postmaster.pid") && [ -n "$memory" ]; do sleep 0.02; done
   ipcrm -m "${memory##* }"
