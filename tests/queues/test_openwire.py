@@ -73,8 +73,8 @@ class Client:
         assert dispatch[0] == DISPATCH
         return dispatch
 
-    def acknowledge(self, number, kind=STANDARD, transaction=NULL):
-        return self.call(ACK, NULL, transaction, CONSUMER, bytes([kind]), NULL, message_id(number), struct.pack(">i", 1), NULL)
+    def acknowledge(self, number, kind=STANDARD, transaction=NULL, cause=NULL):
+        return self.call(ACK, NULL, transaction, CONSUMER, bytes([kind]), NULL, message_id(number), struct.pack(">i", 1), cause)
 
     def close(self):
         self.input.close()
@@ -104,6 +104,14 @@ def test_messages_are_pulled_acknowledged_and_given_up(cluster):
     assert length(cluster, "work") == 0
     _, properties, body = next_message(confirming(cluster), "ActiveMQ.DLQ")
     assert (body, properties.message_id, properties.headers["x-first-death-queue"]) == (b"poison", "ID:c:1:1:2", "work")
+
+
+def test_a_message_that_a_client_takes_for_a_duplicate_comes_again_with_another_key(cluster):
+    client, cause = Client(cluster), b"\1" + text("java.lang.Throwable") + text("Suppressing duplicate delivery on connection")
+    assert client.send("prefetched", 1, b"unseen") is None and client.consume("prefetched") is None
+    assert PRODUCER in client.pull() and client.acknowledge(1, POISON, cause=cause) is None
+    again = client.pull()
+    assert b"unseen" in again and b"ID:c:1:1:1" in again and PRODUCER not in again
 
 
 def test_a_queue_with_a_dead_letter_exchange_keeps_it_for_poison(cluster):

@@ -151,6 +151,12 @@ Task<Status> Consumer::acknowledge(const MessageAck& ack) {
                                       ack.kind == expired ? Settle::REJECT : Settle::ACKNOWLEDGE);
         continue;
       }
+      // After a failover, clients say this also of messages that they had only prefetched.
+      if (ack.poison_cause.contains("Suppressing duplicate delivery")) {
+        link_.suppresses_redeliveries = true;
+        link_.session.sender().settle(*holder_, delivery.number, Settle::GIVE_BACK);
+        continue;
+      }
       if (outcome.has_value()) outcome = co_await dead_letter(link_, queue_, delivery, ack.poison_cause);
       if (!outcome) stranded_.push_back(delivery.number);
     }
@@ -256,7 +262,8 @@ Task<Status> Consumer::dispatch(const proto::Delivery& delivery, const Buffer& l
   std::erase(stranded_, delivery.number());
   JmsMessage& message = leaving.message;
   message.id.broker_sequence = ++link_.last_dispatch;
-  if (message.id.key.producer.type == Type::null || dispatched_.has(message.id.key)) {
+  const bool may_be_suppressed = link_.suppresses_redeliveries && delivery.redelivered();
+  if (message.id.key.producer.type == Type::null || may_be_suppressed || dispatched_.has(message.id.key)) {
     const Id server{.type = Type::producer_id, .connection = fmt::format("ID:asterism-{:x}", link_.session.id())};
     message.id.key = {.producer = server, .sequence = message.id.broker_sequence};
     // A client that knows the session's id could have sent that key itself.

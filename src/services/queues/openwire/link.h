@@ -40,6 +40,8 @@ struct Link : ClientLink {
   Advisories advisories;
   /// Numbers the messages that the client gets, as their broker_sequence.
   int64_t last_dispatch = 0;
+  /// The client has taken a message for a duplicate by its key, so redelivered messages get new keys.
+  bool suppresses_redeliveries = false;
 };
 
 }  // namespace asterism::queues::openwire
