@@ -25,6 +25,8 @@ enum PropertyField : uint8_t {
 constexpr std::pair<uint8_t, char> alike_types[] = {{0x56, 't'}, {0x51, 'b'}, {0x50, 'B'}, {0x61, 's'}, {0x60, 'u'},
                                                     {0x71, 'I'}, {0x70, 'i'}, {0x81, 'l'}, {0x72, 'f'}, {0x82, 'd'}};
 
+constexpr uint8_t small_int_code = 0x54, char_code = 0x73;
+
 std::optional<Bytes> short_text(const Value& value) {
   if (value.integer()) return std::to_string(static_cast<uint64_t>(*value.integer()));
   if (value.is_uuid()) return to_hex(value.content).insert(20, "-").insert(16, "-").insert(12, "-").insert(8, "-");
@@ -35,6 +37,8 @@ Field field_from(const Value& value) {
   for (const auto& [code, letter] : alike_types)
     if (code == value.code) return {.type = letter, .content = Bytes(value.content)};
   if (value.flag()) return Field::of_flag(*value.flag());
+  if (value.code == small_int_code)
+    return {.type = 'I', .content = Field::of_integer(*value.integer()).content.substr(sizeof(int32_t))};
   if (value.integer()) return Field::of_integer(*value.integer());
   if (value.is_binary()) return {.type = 'x', .content = Bytes(value.content)};
   if (value.is_uuid()) return Field::of_text(*short_text(value));
@@ -251,6 +255,40 @@ BytesView footer_of(BytesView stored) {
   envelope.u8();     // the BodyForm
   envelope.sized();  // the sections before the body
   return envelope.rest();
+}
+
+std::optional<int64_t> expiry_ms_of(const Message& message) {
+  ByteReader envelope(message.envelope);
+  if (envelope.u8() != Message::amqp_1_envelope) return std::nullopt;
+  envelope.u8();  // the BodyForm
+  for (ByteReader in(envelope.sized()); !in.at_end();)
+    if (const Value section = Value::read(in); section.type == Type::properties)
+      return section.items()[absolute_expiry_time].integer();
+  return std::nullopt;
+}
+
+std::optional<Field> structured_body_of(const Message& message) {
+  constexpr char of_sections[] = {Message::amqp_1_envelope, static_cast<char>(BodyForm::sections), '\0'};
+  constexpr size_t structured_bytes_max = 1 << 20;
+  if (!message.envelope.starts_with(of_sections) || message.body.size() > structured_bytes_max) return std::nullopt;
+  ByteReader in(message.body);
+  const Value body = Value::read(in);
+  const Items items = body.items();
+  const bool is_whole = in.at_end() && (items.empty() || items.back().encoded.end() == body.encoded.end());
+  if (!is_whole || (!body.is_map() && !body.is_list())) return std::nullopt;
+  std::vector<Field> fields;
+  for (const Value& item : items) {
+    const bool is_ascii_char = item.code == char_code && load_big_endian<uint32_t>(item.content.data()) <= INT8_MAX;
+    fields.push_back(is_ascii_char ? Field::of_text(item.content.substr(3)) : field_from(item));
+    if (fields.back().is_void() && !item.is_null()) return std::nullopt;  // a type that field tables lack
+  }
+  if (body.is_list()) return Field::of_array(fields);
+  FieldTable table;
+  for (size_t i = 0; i + 1 < fields.size(); i += 2) {
+    if (!fields[i].text() || fields[i].content.size() > UINT8_MAX) return std::nullopt;
+    table.entries.emplace_back(std::move(fields[i].content), std::move(fields[i + 1]));
+  }
+  return table.as_field();
 }
 
 }  // namespace asterism::queues::amqp1

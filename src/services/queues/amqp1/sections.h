@@ -27,4 +27,12 @@ struct Arrived {
 Result<Bytes> sections_of(BytesView stored, uint64_t failures, bool redelivered);
 BytesView footer_of(BytesView stored);
 
+// These give none for a message of another protocol.
+
+/// The property absolute-expiry-time.
+std::optional<int64_t> expiry_ms_of(const Message& message);
+/// The body of a MapMessage or StreamMessage of JMS, as a table or an array. None for any other body, and for one above
+/// 1 MiB or with more than Value::items() gives.
+std::optional<Field> structured_body_of(const Message& message);
+
 }  // namespace asterism::queues::amqp1

@@ -48,6 +48,8 @@ struct Value {
   std::optional<BytesView> bytes() const;
   bool is_string() const { return (code & 0xef) == 0xa1; }
   bool is_binary() const { return (code & 0xef) == 0xa0; }
+  bool is_list() const { return (code & 0xef) == 0xc0 || code == 0x45; }
+  bool is_map() const { return (code & 0xef) == 0xc1; }
   bool is_uuid() const { return code == 0x98; }
   /// Of a list or an array; keys and values in turn of a map. Those behind a malformed one, or behind the first 8,192,
   /// are left out.

@@ -287,7 +287,7 @@ Task<Status> Consumer::dispatch(const proto::Delivery& delivery, const Buffer& l
     Bytes around;
     const size_t gap = append_dispatch_around_content(around, frame);
     link_.pipeline.output().append(around, 0, gap);
-    link_.pipeline.share(leaving.text.empty() ? large_body : leaving.text);
+    link_.pipeline.share(leaving.converted.empty() ? large_body : leaving.converted);
     link_.pipeline.output().append(around, gap);
   } else {
     append_dispatch(link_.pipeline.output(), frame);

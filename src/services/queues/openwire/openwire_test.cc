@@ -1,6 +1,7 @@
 #include <gtest/gtest.h>
 #include <zlib.h>
 
+#include "services/queues/amqp1/sections.h"
 #include "services/queues/limits.h"
 #include "services/queues/openwire/dispatched.h"
 #include "services/queues/openwire/test_commands.h"
@@ -101,6 +102,27 @@ TEST(OpenWire, ADelayDoesNotUseUpTheTimeToLive) {
   EXPECT_EQ(arrived_with("AMQ_SCHEDULED_DELAY", Field::of_integer(INT64_MAX)).error().code,
             ErrorCode::invalid_argument);
   EXPECT_EQ(arrived_with("AMQ_SCHEDULED_CRON", Field::of_text("0 * * * *")).error().code, ErrorCode::unsupported);
+}
+
+TEST(OpenWire, AMapMessageOfAmqp1KeepsItsTypesItsReplyToAndItsExpiration) {
+  namespace make = amqp1::make;
+  std::vector<Bytes> fields(10, make::null());
+  fields[4] = make::string("topic://answers");
+  fields[8] = make::timestamp(61'000);
+  fields[9] = make::timestamp(1000);
+  const Bytes sections =
+      make::list(amqp1::Type::properties, fields) +
+      make::described(amqp1::Type::amqp_value, make::map({make::string("n"), make::fixed(0x54, "\xfe")}));
+  amqp1::Arrived arrived = amqp1::Arrived::decode(sections, {40'000'000}).value();
+  const Bytes properties = arrived.properties.encode();
+  arrived.message.properties = properties;
+  arrived.message.envelope = arrived.envelope;
+  Leaving leaving;
+  ASSERT_TRUE(leaving.read(arrived.message));
+  EXPECT_EQ(leaving.message.type, Type::map_message);
+  EXPECT_EQ(to_hex(*leaving.message.content), "0000000100016e05fffffffe");
+  EXPECT_EQ(address_of(leaving.message.reply_to), "/topic/answers");
+  EXPECT_EQ(leaving.message.expiration_ms, 61'000);
 }
 
 TEST(OpenWire, AReplyToThatAClientCouldNotReadIsLeftOut) {

@@ -8,6 +8,7 @@
 #include "engine/base/large_bytes.h"
 #include "engine/base/utf8.h"
 #include "engine/base/work.h"
+#include "services/queues/amqp1/sections.h"
 #include "services/queues/limits.h"
 
 namespace asterism::queues::openwire {
@@ -18,6 +19,7 @@ constexpr BytesView queue_prefix = "/queue/", existing_queue_prefix = "/amq/queu
 /// Clients begin the names of temporary destinations with this.
 constexpr BytesView generated_prefix = "ID:";
 constexpr BytesView delay_property = "AMQ_SCHEDULED_DELAY";
+constexpr BytesView object_content_type = "application/x-java-serialized-object";
 constexpr size_t length_bytes = sizeof(uint32_t);
 constexpr uint8_t priority_max = 9;
 /// They hold what OpenWire has in fields, or are the broker's own.
@@ -163,6 +165,14 @@ bool is_text(const Message& stored, const Properties& properties) {
   return is_marked;
 }
 
+/// 0 where the timestamp need not be the beginning of the time to live, since a client would drop the message early.
+int64_t expiration_of(const Message& stored, const Properties& properties) {
+  if (!properties.expiration) return 0;
+  if (stored.envelope.starts_with(Message::amqp_1_envelope)) return amqp1::expiry_ms_of(stored).value_or(0);
+  const bool has_exact_timestamp = properties.headers && properties.headers->find(timestamp_header) != nullptr;
+  return has_exact_timestamp ? properties.expiry_ms().value_or(0) : 0;
+}
+
 }  // namespace
 
 Bytes address_of(const JmsDestination& destination) {
@@ -180,6 +190,8 @@ JmsDestination destination_at(BytesView address) {
     if (is_blank || name.find_first_of("?,") != BytesView::npos) return JmsDestination();
     return JmsDestination{.type = type, .name = Bytes(name)};
   };
+  for (const auto& [scheme, type] : {std::pair(BytesView("queue://"), Type::queue), {"topic://", Type::topic}})
+    if (address.starts_with(scheme)) return named(type, address.substr(scheme.size()));
   if (address.starts_with(topic_prefix)) {
     const BytesView name = address.substr(topic_prefix.size());
     return named(name.starts_with(generated_prefix) ? Type::temporary_topic : Type::topic, name);
@@ -206,6 +218,7 @@ Result<Arrived> Arrived::from(const JmsMessage& sent, WallTime now) {
 
   Properties& properties = arrived.properties;
   if (sent.type == Type::text_message) properties.content_type = "text/plain";
+  if (sent.type == Type::object_message && !sent.is_compressed) properties.content_type = object_content_type;
   properties.delivery_mode = sent.is_persistent ? persistent_mode : transient_mode;
   properties.priority = sent.priority;
   properties.message_id = text_of(sent.id);
@@ -239,7 +252,7 @@ Status Leaving::read(const Message& stored) {
   TRY(Properties properties, Properties::decode(stored.properties));
   message.id.text = properties.message_id;
   message.timestamp_ms = properties.timestamp_ms().value_or(0);
-  message.expiration_ms = properties.expiry_ms().value_or(0);
+  message.expiration_ms = expiration_of(stored, properties);
   message.is_persistent = properties.delivery_mode == persistent_mode;
   message.priority =
       static_cast<uint8_t>(std::min<uint64_t>(properties.priority.value_or(default_priority), priority_max));
@@ -256,7 +269,15 @@ Status Leaving::read(const Message& stored) {
   for (const BytesView name : hidden_headers) headers.erase(name);
   if (!headers.entries.empty()) message.properties = properties_ = encode_map(headers);
 
+  if (const std::optional<Field> body = amqp1::structured_body_of(stored)) {
+    const bool is_map = body->type == 'F';
+    message.type = is_map ? Type::map_message : Type::stream_message;
+    converted = is_map ? encode_map(FieldTable::in(*body)) : encode_stream(body->items());
+    message.content = converted.view();
+    return {};
+  }
   std::optional<Envelope> envelope = Envelope::decode(stored.envelope);
+  if (!envelope && properties.content_type == object_content_type) envelope = Envelope{.type = Type::object_message};
   if (!envelope) envelope = Envelope{.type = is_text(stored, properties) ? Type::text_message : Type::bytes_message};
   message.type = envelope->type;
   message.is_compressed = envelope->is_compressed;
@@ -267,8 +288,8 @@ Status Leaving::read(const Message& stored) {
   Bytes content(length_bytes, '\0');
   append_converted(content, stored.body, to_java_utf);
   store_big_endian(content.data(), static_cast<uint32_t>(content.size() - length_bytes));
-  text = std::move(content);
-  message.content = text.view();
+  converted = std::move(content);
+  message.content = converted.view();
   return {};
 }
 

@@ -36,8 +36,8 @@ class Leaving {
   /// It lacks the destination. Its key has a null producer if the message is of another protocol, or a dead letter:
   /// clients drop a message whose key they have seen, and several subscriptions may give up the same message.
   JmsMessage message;
-  /// The content of a text message. That of any other is the stored body.
-  Buffer text;
+  /// The message's content, unless that is the stored body.
+  Buffer converted;
 
  private:
   Bytes properties_;

@@ -215,6 +215,16 @@ Bytes encode_map(const FieldTable& table) {
   return bytes;
 }
 
+Bytes encode_stream(const std::vector<Field>& items) {
+  Bytes bytes;
+  Writer out(bytes);
+  for (const Field& item : items) {
+    // Here clients read texts in Java's UTF-8.
+    write_primitive(out, item.type == 'S' ? Field::of_text(to_java_utf(item.content)) : item);
+  }
+  return bytes;
+}
+
 std::optional<Frame> FrameDecoder::take(BytesView& in, size_t bytes_max) {
   const size_t skipped = std::min(bytes_to_skip_, in.size());
   bytes_to_skip_ -= skipped;

@@ -37,6 +37,8 @@ struct Writer : ByteWriter {
 /// the nesting).
 Result<FieldTable> decode_map(BytesView bytes);
 Bytes encode_map(const FieldTable& table);
+/// The content of a StreamMessage.
+Bytes encode_stream(const std::vector<Field>& items);
 
 struct Frame {
   static constexpr size_t bytes_max = 129 << 20, head_bytes = 4 << 10;
