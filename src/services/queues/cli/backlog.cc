@@ -12,6 +12,8 @@ namespace {
 constexpr size_t batch_bytes_wanted = 16 << 20;
 /// A broker that reads its backlog from disk may have no message at hand for a moment.
 constexpr int short_batches_max = 3;
+/// ActiveMQ Classic gives one page of its backlog at a time, which may be less than a batch.
+constexpr size_t page_messages_least = 64;
 constexpr Duration short_batch_pause = 300ms, close_after_error_limit = 10s;
 
 struct MovedBatch {
@@ -60,7 +62,7 @@ Task<Status> move_batches(BacklogReader& source, BacklogWriter& target, uint64_t
     const bool is_wanted = goes_on(batch.stored.size());
     if (!moved || !is_wanted) co_return moved;
     left -= std::min<uint64_t>(left, batch.read);
-    short_batches = batch.read < batch.asked ? short_batches + 1 : 0;
+    short_batches = batch.read < std::min(batch.asked, page_messages_least) ? short_batches + 1 : 0;
     size = std::clamp<size_t>(std::min(2 * size, batch_bytes_wanted / batch.largest_bytes), 1, batch_messages_max);
   }
   co_return Status();

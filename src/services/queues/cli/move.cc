@@ -139,6 +139,8 @@ class QueuesMove {
         note(queue_words(queue) + " is left out: it is exclusive to its connection");
       else if (queue.is_stream)
         skip(queue, "it is a stream");
+      else if (queue.name == "." || queue.name == "..")
+        skip(queue, "no URL of the management API can name it");
       else if (queue.ready == 0)
         tell_moved(queue, 0);
       else if (const Status moved = co_await move_one(queue); !moved)
