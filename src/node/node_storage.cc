@@ -6,6 +6,7 @@
 
 #include "engine/cluster/defects.h"
 #include "engine/runtime/io.h"
+#include "engine/runtime/periodic.h"
 #include "node/memory_governor.h"
 
 namespace asterism {
@@ -223,8 +224,8 @@ Task<void> Node::Parts::watch_for_failure() {
   constexpr Duration look_every = 100ms;
   MemoryGovernor governor(tuning.environment, tuning.memory_bytes);
   while (!(failure = find_failure())) {
-    const Instant due = ports.executor.now() + look_every;
-    co_await sleep_for(look_every);
+    const Instant due = next_multiple(ports.executor.now(), look_every);
+    co_await sleep_until(due);
     loop_lag.record(ports.executor.now() - due);
     governor.adjust();  // here, so that an idle node has no further timer
   }

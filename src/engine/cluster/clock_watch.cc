@@ -7,6 +7,7 @@
 #include "engine/cluster/rpc_methods.h"
 #include "engine/raft/host.h"
 #include "engine/runtime/io.h"
+#include "engine/runtime/periodic.h"
 #include "engine/runtime/timeout.h"
 #include "engine/storage/marks.h"
 
@@ -88,7 +89,7 @@ Task<void> ClockWatch::run() {
     const bool is_settled = clock_.is_trusted() && !was_off;
     const Instant due = executor.now() + (is_settled ? compare_clocks_every : compare_doubted_clocks_every);
     while (executor.now() < due && !has_new_witness_ && clock_.is_off() == was_off)
-      (void)co_await with_timeout(look_for_jump_every, woken(news_));
+      (void)co_await with_deadline(next_multiple(executor.now(), look_for_jump_every), woken(news_));
   }
 }
 

@@ -5,6 +5,7 @@
 #include "engine/cluster/rpc_methods.h"
 #include "engine/raft/host.h"
 #include "engine/raft/quorum.h"
+#include "engine/runtime/periodic.h"
 
 namespace asterism {
 
@@ -14,6 +15,10 @@ constexpr Duration look_for_damage_every = 1500ms;
 constexpr Duration follow_leaders_every = 200ms, recover_again_after = 200ms;
 /// A step reads about a MiB.
 constexpr Duration scrub_step_every = 500ms, first_scrub_after = 5s, scrub_again_after = std::chrono::hours(24);
+
+static Sleep until_next_look(const Member& member) {
+  return sleep_until(next_multiple(member.ports.executor.now(), follow_leaders_every));
+}
 
 GroupRepair::GroupRepair(Member& member)
     : member_(member), self_(member.options.self), survey_(member), tasks_(member.ports.executor) {
@@ -198,7 +203,7 @@ Task<void> GroupRepair::rebuild_damaged() {
 
 Task<void> GroupRepair::watch_disk() {
   DiskReserve& reserve = member_.log_files.reserve();
-  for (bool was_low = false; !member_.host.stopped(); co_await sleep_for(follow_leaders_every)) {
+  for (bool was_low = false; !member_.host.stopped(); co_await until_next_look(member_)) {
     const bool low = reserve.is_in_use() && reserve.level() != DiskReserve::Level::untouched;
     member_.host.set_low_on_disk(low);
     if (low == std::exchange(was_low, low)) continue;
@@ -228,7 +233,7 @@ Task<void> GroupRepair::follow_leaders() {
         member_.host.note_leader(id, {serves ? self_ : NodeId{}, raft.term()});
       }
     }
-    co_await sleep_for(follow_leaders_every);
+    co_await until_next_look(member_);
   }
 }
 

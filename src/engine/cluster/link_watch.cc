@@ -4,6 +4,7 @@
 
 #include "engine/cluster/defects.h"
 #include "engine/cluster/rpc_methods.h"
+#include "engine/runtime/periodic.h"
 
 namespace asterism {
 
@@ -42,7 +43,7 @@ bool LinkWatch::yields() const {
 
 Task<void> LinkWatch::run() {
   for (Instant looked = executor_.now();;) {
-    co_await sleep_for(ask_witness_every);
+    co_await sleep_until(next_multiple(executor_.now(), ask_witness_every));
     const Instant now = executor_.now();
     std::erase_if(links_, [&](const auto& entry) {
       return member_.liveness.answers(entry.first) || now - entry.second.confirmed > link_confirmed_for;

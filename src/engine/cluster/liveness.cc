@@ -6,6 +6,7 @@
 
 #include "engine/cluster/liveness_parts.h"
 #include "engine/cluster/rpc_methods.h"
+#include "engine/runtime/periodic.h"
 
 namespace asterism {
 
@@ -186,7 +187,7 @@ void Liveness::judge(NodeId node) {
 Task<void> Liveness::judge_loop() {
   while (true) {
     if (gossip_->is_used) tend_gossip();
-    Instant due = executor_.now() + ping_every / 2;
+    Instant due = next_multiple(executor_.now(), ping_every / 2);
     co_await sleep_until(due);
     // A node that has stood still itself could hear nobody, so it gives the others time for one more ping.
     for (int stalls = 0; stalls < excused_stalls_max && executor_.now() - due > ping_every / 2; ++stalls) {
@@ -228,7 +229,9 @@ Task<void> Liveness::ping_loop(NodeId node, Pinged& pinged) {
     pinged.is_new = false;
     if (!was_silent) judge(node);
     const bool has_news = gossip_->is_used && answered && pinged.sent < gossip_->rumours.latest();
-    pinged.ping_at(executor_.now() + (has_news ? Gossip::spread_after : answers(node) ? ping_every : ping_down_every));
+    const Instant now = executor_.now();
+    const Instant regular = answers(node) ? next_multiple(now, ping_every) : now + ping_down_every;
+    pinged.ping_at(has_news ? now + Gossip::spread_after : regular);
     co_await pinged.due.wait();
     pinged.next_ping.reset();
   }

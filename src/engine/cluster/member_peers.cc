@@ -6,6 +6,7 @@
 #include "engine/cluster/member.h"
 #include "engine/cluster/voters.h"
 #include "engine/raft/host.h"
+#include "engine/runtime/periodic.h"
 
 namespace asterism {
 
@@ -63,7 +64,7 @@ void Member::tend_voters() {
 /// A node that has left may be stopped before the metadata log has dropped it, and half of the voters with it.
 Task<void> Member::outvote_removed() {
   while (!left.is_set()) {
-    co_await sleep_for(tend_every);
+    co_await sleep_until(next_multiple(ports.executor.now(), tend_every));
     if (metadata.leader()) continue;
     std::vector<NodeId> nodes = host.raft(metadata_shard).configuration().members();
     const auto is_down = [&](NodeId node) { return !liveness.up(node); };
@@ -112,7 +113,7 @@ Task<void> Member::tend_members() {
     tend_voters();
     if (!is_restated && cluster.is_large()) is_restated = restate_voters(host);
     forget_peers();
-    co_await sleep_for(tend_every);
+    co_await sleep_until(next_multiple(ports.executor.now(), tend_every));
   }
 }
 

@@ -5,6 +5,7 @@
 
 #include "engine/cluster/defects.h"
 #include "engine/raft/host.h"
+#include "engine/runtime/periodic.h"
 
 namespace asterism {
 
@@ -52,7 +53,7 @@ std::string VerdictWatch::reason_of(NodeId node) const {
 Task<void> VerdictWatch::run() {
   for (uint64_t looks = 0;; ++looks) {
     look(looks % looks_per_measurement == 0);
-    co_await sleep_for(Diagnosis::look_every);
+    co_await sleep_until(next_multiple(member_.ports.executor.now(), Diagnosis::look_every));
   }
 }
 

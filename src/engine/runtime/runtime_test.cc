@@ -2,6 +2,7 @@
 
 #include "engine/runtime/channel.h"
 #include "engine/runtime/one_shot.h"
+#include "engine/runtime/periodic.h"
 #include "engine/runtime/run_to_end.h"
 #include "engine/runtime/task_group.h"
 #include "engine/runtime/test_cancel.h"
@@ -330,6 +331,13 @@ TEST_F(RuntimeTest, CancelAtStopsTwiceAtEachSuspension) {
   });
   EXPECT_EQ(progress, (std::vector<int>{0, 0, 1, 1, 2, 2, 3, 3, 4, 4, 5}));
 }
+
+TEST(NextMultiple, IsSharedByPeriodsThatDivideIt) {
+  EXPECT_EQ(next_multiple(Instant{} + 130ms, 100ms), Instant{} + 200ms);
+  EXPECT_EQ(next_multiple(Instant{} + 10ms, 200ms), Instant{} + 200ms);
+}
+
+TEST(NextMultiple, IsNeverNow) { EXPECT_EQ(next_multiple(Instant{} + 200ms, 200ms), Instant{} + 400ms); }
 
 TEST_F(RuntimeTest, RunToEndOutlivesItsCallerAndDestroysTheResult) {
   for_each_cancel_point([&](size_t point) {
