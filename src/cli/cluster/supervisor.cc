@@ -135,15 +135,22 @@ Status Supervisor::watch_all() {
 }
 
 void Supervisor::look_at_folders() {
-  if (auto names = list_folder(data_); names && names->size() != watched_.size()) {
+  const auto names = list_folder(data_);
+  if (names && names->size() != watched_.size()) {
     // The watch cannot be replaced while it calls.
     watch_timer_.arm(core_.clock().now(), [this] {
       (void)watch_all();
       look_at_folders();
     });
   }
-  auto configs = read_cluster(data_);
-  if (configs) {
+  const auto may_be_new = [this](const std::string& name) {
+    const std::string folder = data_ + "/" + name;
+    const auto runs_there = [&](const Node& node) { return node.watch && node.config.data_folder == folder; };
+    return std::ranges::none_of(nodes_, runs_there) && file_exists(folder + "/node.toml");
+  };
+  // Starting nodes change their folders dozens of times, and parsing takes a millisecond for each node.
+  if (!names || std::ranges::none_of(*names, may_be_new)) return adopt_running();
+  if (auto configs = read_cluster(data_)) {
     for (NodeConfig& config : *configs) {
       if (std::ranges::any_of(nodes_, [&](const Node& node) { return node.config.id == config.id; })) continue;
       Node& node = nodes_.emplace_back();
