@@ -20,6 +20,17 @@
 
 namespace asterism {
 
+bool add_starting_command(CLI::App& app, Chosen& chosen, const std::vector<std::string_view>& words) {
+  const bool is_up = !words.empty() && words[0] == "up";
+  const bool is_node = words.size() >= 2 && words[0] == "node" && words[1] == "run";
+  if (!is_up && !is_node) return false;
+  app.require_subcommand(1);
+  set_help_format(app);
+  (is_up ? add_up : add_node)(app, chosen);
+  finish_server_options(app, chosen);
+  return true;
+}
+
 void add_commands(CLI::App& app, Chosen& chosen) {
   app.set_version_flag("--version", std::string("asterism ") + version());
   app.require_subcommand(1);

@@ -18,6 +18,8 @@ void add_help(CLI::App& app, Chosen& chosen);
 
 /// All commands of the program.
 void add_commands(CLI::App& app, Chosen& chosen);
+/// Adds only the command that `words` begin with, if that starts a cluster or a node: defining all takes 50 ms.
+bool add_starting_command(CLI::App& app, Chosen& chosen, const std::vector<std::string_view>& words);
 
 /// After parsing failed: names the first word that is no command or option, and the nearest one that is.
 std::optional<std::string> explain_unknown_word(const CLI::App& app);

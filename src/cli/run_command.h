@@ -13,8 +13,10 @@ namespace asterism {
 inline int run_command(int count, char** arguments, void (*add_more)(CLI::App&, Chosen&) = nullptr) {
   CLI::App app("Asterism: many computers that act as one.", "asterism");
   Chosen chosen;
-  add_commands(app, chosen);
-  if (add_more != nullptr) add_more(app, chosen);
+  if (!add_starting_command(app, chosen, {arguments + 1, arguments + count})) {
+    add_commands(app, chosen);
+    if (add_more != nullptr) add_more(app, chosen);
+  }
   try {
     app.parse(count, arguments);
   } catch (const CLI::ParseError& error) {
