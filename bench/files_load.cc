@@ -22,7 +22,7 @@ using namespace asterism;
 namespace {
 
 constexpr Duration limit = 60s;
-constexpr size_t small_bytes = 1 << 10, large_bytes = 128 << 20, files_read = 20;
+constexpr size_t small_bytes = 1 << 10, large_bytes = 128 << 20, files_read = 20, flushes_in_file = 1000;
 
 [[noreturn]] void give_up(const std::string& why) {
   std::fprintf(stderr, "files_load: %s\n", why.c_str());
@@ -112,6 +112,13 @@ Task<void> rename(Worker& worker) {
 
 Task<void> create_next(Worker& worker) { return create(worker, worker.done); }
 
+Task<void> create_with_flushes(Worker& worker) {
+  const hdfs::Client::Syncs flushes{.way = hdfs::Client::Syncs::Way::hbase,
+                                    .every_bytes = small_bytes,
+                                    .done = [](size_t) -> Task<void> { co_return; }};
+  must(co_await worker.client->create(worker.path(worker.done), worker.content, worker.run.deadline(), &flushes));
+}
+
 Task<void> read_file(Worker& worker) {
   const Bytes found = must(co_await worker.client->read(worker.path(worker.done % files_read), worker.run.deadline()));
   if (found != worker.content.view()) give_up("a file has another content");
@@ -192,6 +199,7 @@ constexpr Workload workloads[] = {
     {.name = "rename", .step = rename, .content_bytes = 0, .files = files_read},
     {.name = "create", .step = create_next},
     {.name = "read", .step = read_file, .files = files_read},
+    {.name = "flush", .step = create_with_flushes, .content_bytes = flushes_in_file * small_bytes},
     {.name = "write-large", .step = create_next, .content_bytes = large_bytes},
     {.name = "read-large", .step = read_large, .content_bytes = large_bytes, .files = 1},
     {.name = "put", .step = put, .hdfs = false},
