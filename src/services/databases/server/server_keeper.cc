@@ -131,6 +131,9 @@ Task<Result<Instance>> ServerKeeper::claim(ServerRun& run) {
 }
 
 Result<std::shared_ptr<ServerRun>> ServerKeeper::serving_as(Report::Role role) const {
+  // It would end the session, perhaps within its login.
+  if (role == Report::STANDBY && may_claim_ && is_vacant(group_.known()))
+    return fail(ErrorCode::unavailable, "the standby is about to take over");
   if (run_ && run_->role == role) return run_;
   return fail(ErrorCode::unavailable, "{}", trouble_.empty() ? "PostgreSQL is starting" : trouble_);
 }
