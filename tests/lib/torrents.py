@@ -59,20 +59,20 @@ class Clients:
 
     def __init__(self, cluster, folder):
         self.cluster, self.folder = cluster, folder
-        self.running = []
+        self.running = {}  # by name: the process, its namespace, and how it is started
 
     def __enter__(self):
         return self
 
     def __exit__(self, kind, *_):
-        for process, _, _ in self.running:
+        for process, _, _ in self.running.values():
             process.kill()
-        for process, space, home in self.running:
+        for name, (process, space, _) in self.running.items():
             process.wait()
             ip("link", "del", space, check=False)
             ip("netns", "del", space, check=False)
             if kind is not None:
-                print(f"--- {home}\n" + (home / "log").read_text(errors="replace")[-600:])
+                print(f"--- {name}: {process.returncode}\n" + (self.folder / name / "log").read_text(errors="replace")[-600:])
 
     def start(self, client, name, source, dht=False, **settings):
         """Returns its address."""
@@ -85,13 +85,15 @@ class Clients:
         arguments = getattr(self, "_" + client)(home, str(source), dht, **settings)
         ip("netns", "add", space)
         ip("link", "add", space, "master", self.cluster.tag, "up", "type", "veth", "peer", "name", "eth0", "netns", space)
-        enter = (f"ip addr add {address}/24 dev eth0 && ip link set eth0 up && ip link set lo up && "
+        enter = (f"ip addr replace {address}/24 dev eth0 && ip link set eth0 up && ip link set lo up && "
                  'mount --bind hosts /etc/hosts && mount --bind nsswitch.conf /etc/nsswitch.conf && exec "$@"')
-        with open(home / "log", "wb") as log:
-            process = subprocess.Popen(["ip", "netns", "exec", space, "sh", "-c", enter, "sh", *map(str, arguments)],
-                                       cwd=home, env={"HOME": str(home), "PATH": "/usr/sbin:/usr/bin:/sbin:/bin"},
-                                       stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-        self.running.append((process, space, home))
+
+        def launch():
+            with open(home / "log", "ab") as log:
+                return subprocess.Popen(["ip", "netns", "exec", space, "sh", "-c", enter, "sh", *map(str, arguments)],
+                                        cwd=home, env={"HOME": str(home), "PATH": "/usr/sbin:/usr/bin:/sbin:/bin"},
+                                        stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+        self.running[name] = launch(), space, launch
         return address
 
     def give(self, name, file, content):
@@ -101,6 +103,10 @@ class Clients:
         return path
 
     def has(self, name, file, content):
+        process, space, launch = self.running[name]
+        # It stops the torrent for a moment when the metadata has come, and ends if it sees that itself.
+        if "transmission-cli" in process.args and process.poll() == 0:
+            self.running[name] = launch(), space, launch
         try:
             return (self.folder / name / "files" / file).read_bytes() == content
         except FileNotFoundError:
