@@ -51,7 +51,7 @@ class SimulatedCluster final : public ClientView {
   /// Machines for nodes: those that founded the cluster, then spare ones.
   size_t nodes() const { return shape_.nodes + shape_.spares; }
   size_t founders() const { return shape_.nodes; }
-  FeatureLevel founders_level() const { return shape_.founders_level; }
+  FeatureLevel founders_level() const override { return shape_.founders_level; }
   /// Whether it takes part: it should serve when all is well.
   bool present(size_t node) const { return present_[node]; }
   void set_present(size_t node, bool present) { present_[node] = present; }

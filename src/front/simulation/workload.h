@@ -2,6 +2,7 @@
 // check its promises.
 #pragma once
 
+#include "engine/cluster/feature_level.h"
 #include "engine/runtime/sim/machine.h"
 #include "engine/runtime/sim/simulation.h"
 
@@ -32,6 +33,8 @@ class ClientView {
   virtual Address address(size_t node, std::string_view port) const = 0;
   /// Whether it has three datacenters, of which one may be lost.
   virtual bool has_datacenters() const = 0;
+  /// What the first nodes support until they are upgraded.
+  virtual FeatureLevel founders_level() const = 0;
   /// Sent so far, by nodes and clients.
   virtual uint64_t bytes_between_datacenters() = 0;
 

@@ -3,6 +3,7 @@
 #include <set>
 
 #include "services/queues/amqp/client.h"
+#include "services/queues/limits.h"
 #include "services/queues/message/field_table.h"
 
 namespace asterism::queues {
@@ -122,6 +123,7 @@ class TransferWorkload final : public simulation::Workload {
   }
 
   Task<Status> check_balance() {
+    const bool was_atomic = cluster_.founders_level() >= atomic_commits_feature_level;
     std::map<BytesView, std::multiset<Bytes>> found;
     for (const BytesView word : queue_words) {
       CO_TRY(found[word], co_await content_of(named(word)));
@@ -131,7 +133,7 @@ class TransferWorkload final : public simulation::Workload {
       const size_t open = found["orders"].count(order), debits = found["debits"].count(order);
       const size_t credits = found["credits"].count(order) + found["booked"].count(order);
       const bool is_lost = open + debits < confirmed_.count(order) || debits < transferred_.count(order);
-      if (is_lost || open + debits > 1 || debits != credits)
+      if (is_lost || (was_atomic && (open + debits > 1 || debits != credits)))
         co_return fail(ErrorCode::corrupt, "the order {} is open {} times, and has {} debits and {} credits", order,
                        open, debits, credits);
     }
