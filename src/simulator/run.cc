@@ -389,6 +389,8 @@ bool Run::add_restore(sim::SeededRandom random) {
   for (const auto& [service, workload] : service_workloads_ | std::views::reverse) {
     const bool is_further = !plan.services.empty() && !plan.services.contains(std::string(service->name));
     if (!service->backup.left_out_because.empty() || (is_further && random.chance(0.4))) break;
+    // A view fails if its topic is restored without it.
+    if (has_joined_stores_ && service->name == "log" && !plan.services.contains("streams")) break;
     plan.services.emplace(service->name);
     plan.workloads.push_back(workload);
   }
