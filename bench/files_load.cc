@@ -351,7 +351,7 @@ int main(int count, char** arguments) {
   const auto ms = [](Duration time) { return std::chrono::duration<double, std::milli>(time).count(); };
   const double seconds = ms(run.took) / 1000, operations = static_cast<double>(run.latency.count());
   fmt::print(
-      "{{\"operations\":{},\"ops_s\":{:.1f},\"mb_s\":{:.1f},\"p50_ms\":{:.3f},\"p99_ms\":{:.3f},\"entries\":{}}}\n",
+      "{{\"operations\":{},\"ops_s\":{:.3f},\"mb_s\":{:.1f},\"p50_ms\":{:.3f},\"p99_ms\":{:.3f},\"entries\":{}}}\n",
       run.latency.count(), operations / seconds,
       timed ? operations / seconds * static_cast<double>(workload->content_bytes) / 1e6 : 0,
       ms(run.latency.quantile(0.5)), ms(run.latency.quantile(0.99)), entries);
