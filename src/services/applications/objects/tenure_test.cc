@@ -136,7 +136,8 @@ class ObjectTenure : public testing::Test {
 
   /// Cuts the holder off during a long call. Returns the time from its last step to the first one of its successor.
   Duration gap_after_a_partition() {
-    const auto cut_off = call(holder_, "work", 150);
+    constexpr int64_t steps = 400;  // outlast an election and a lease
+    const auto cut_off = call(holder_, "work", steps);
     simulation_.run_for(290ms);
     const auto third = static_cast<uint32_t>((holder_ + 2) % 3);
     simulation_.network().partition({static_cast<uint32_t>(holder_)}, {static_cast<uint32_t>(other_), third});
@@ -145,6 +146,7 @@ class ObjectTenure : public testing::Test {
     if (!done) done = await(call(other_, "work", 1));
     EXPECT_EQ(done.value_or(Term()).number(), 1);
     EXPECT_FALSE(await(cut_off));
+    EXPECT_LT(std::ssize(times_at(holder_)), steps);
     const std::vector<int64_t> later = times_at(other_).empty() ? times_at(third) : times_at(other_);
     return (later.at(0) - times_at(holder_).back()) * 1us;
   }
