@@ -245,6 +245,15 @@ Task<Result<proto::QueueName>> QueueBackup::create_queue(proto::Definition defin
   co_return made.definition().queue();
 }
 
+/// An interrupted attempt may still be enqueuing through another node. From here on the queue drops its messages.
+Task<Status> QueueBackup::claim(proto::QueueName queue, uint64_t restorer) {
+  proto::Command command;
+  *command.mutable_queue() = std::move(queue);
+  command.set_claim(restorer);
+  CO_TRY_STATUS(co_await broker_.groups.propose(std::move(command)));
+  co_return Status();
+}
+
 Task<Status> QueueBackup::restore_queue(proto::Definition definition, const RestoreOrder& order, BackupReader& in) {
   const bool rests = order.put_to_rest != nullptr;
   CO_TRY(const proto::QueueName name, co_await create_queue(std::move(definition), order));
@@ -256,7 +265,11 @@ Task<Status> QueueBackup::restore_queue(proto::Definition definition, const Rest
     if (message.was_delivered) left.add(message);
     co_return Status();
   };
-  if (rests) CO_TRY_STATUS(co_await browse(name, note_left));
+  const uint64_t restorer = rests ? broker_.context.random.next() | 1 : 0;
+  if (rests) {
+    CO_TRY_STATUS(co_await claim(name, restorer));
+    CO_TRY_STATUS(co_await browse(name, note_left));
+  }
   uint64_t saved = 0;
   while (true) {
     CO_TRY(const std::optional<Bytes> content, co_await in.next_content());
@@ -272,20 +285,22 @@ Task<Status> QueueBackup::restore_queue(proto::Definition definition, const Rest
     if (session.sender().is_full()) CO_TRY_STATUS(co_await session.sender().make_room());
     if (message.is_large()) {
       CO_TRY_STATUS(broker_.check_large_bodies_level());
-      CO_TRY_STATUS(co_await session.sender().enqueue_large(name, message.encode(), large_body, receipt, rests));
+      CO_TRY_STATUS(co_await session.sender().enqueue_large(name, message.encode(), large_body, receipt, restorer));
     } else {
-      session.sender().enqueue(name, message.encode(), receipt, /*is_admitted=*/rests);
+      session.sender().enqueue(name, message.encode(), receipt, restorer);
     }
   }
   CO_TRY_STATUS(co_await session.sender().drain());
-  if (rests) co_return co_await compare_count(name, saved, in);
+  if (rests) co_return co_await check_restored(name, restorer, saved, in);
   if (receipt->is_refused) in.note(words_for(name) + " has refused the messages beyond its maximal length");
   co_return Status();
 }
 
 /// Publishers may have added messages to the resting queue, but no consumer has taken any.
-Task<Status> QueueBackup::compare_count(proto::QueueName queue, uint64_t saved, BackupReader& in) {
+Task<Status> QueueBackup::check_restored(proto::QueueName queue, uint64_t restorer, uint64_t saved, BackupReader& in) {
   CO_TRY(const proto::QueueInfo info, co_await broker_.groups.describe(queue));
+  if (info.state().restorer() != restorer)
+    co_return fail(ErrorCode::unavailable, "another command has taken over the restore of {}", words_for(queue));
   const uint64_t present = info.state().ready() + count_in(info.state(), proto::Schedule::DELAYED);
   if (present < saved)
     co_return fail(ErrorCode::unavailable, "{} has {} of the backup's {} messages", words_for(queue), present, saved);

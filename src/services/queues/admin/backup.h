@@ -22,7 +22,8 @@ class QueueBackup final : public ServiceBackup {
   Task<Status> browse(proto::QueueName name, std::function<Task<Status>(BytesView)> visit);
   Task<Status> restore_queue(proto::Definition definition, const RestoreOrder& order, BackupReader& in);
   Task<Result<proto::QueueName>> create_queue(proto::Definition definition, const RestoreOrder& order);
-  Task<Status> compare_count(proto::QueueName queue, uint64_t saved, BackupReader& in);
+  Task<Status> claim(proto::QueueName queue, uint64_t restorer);
+  Task<Status> check_restored(proto::QueueName queue, uint64_t restorer, uint64_t saved, BackupReader& in);
   Task<Status> unbind_changed(const proto::VhostSnapshot& saved);
   Task<Status> restore_policies(const proto::VhostSnapshot& saved, bool replace);
   Task<Status> restore_vhost(proto::VhostSnapshot saved, bool replace);

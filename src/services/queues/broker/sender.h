@@ -24,15 +24,16 @@ class Sender {
   Sender(Broker& broker, std::function<void()> on_progress)
       : broker_(broker), on_progress_(std::move(on_progress)), held_(&broker.memory), tasks_(broker.context.executor) {}
 
-  /// These collect until flush(). `is_admitted`: see proto::Command::Enqueue; it is the same for all of one queue.
+  /// These collect until flush(). A `restorer` (see proto::Command::Enqueue) is the same for all of one queue, and
+  /// its messages are admitted.
   void enqueue(const proto::QueueName& queue, BytesView message, const std::shared_ptr<Receipt>& receipt,
-               bool is_admitted = false);
+               uint64_t restorer = 0);
   /// The holder must outlive the sender.
   void settle(Holder& holder, uint64_t delivery, Settlement kind);
   void flush();
   /// As enqueue(), but it flushes, and waits for the outcome. Errors: failure().
   Task<Status> enqueue_large(proto::QueueName queue, BytesView message, BytesView body,
-                             std::shared_ptr<Receipt> receipt, bool is_admitted = false);
+                             std::shared_ptr<Receipt> receipt, uint64_t restorer = 0);
   /// For a command whose outcome is of no interest. It follows all that was collected.
   void send(Holder& holder, proto::Command command);
 
@@ -59,7 +60,7 @@ class Sender {
   Task<void> await_enqueue(Task<Result<proto::Outcome>> proposed, std::vector<std::shared_ptr<Receipt>> receipts,
                            size_t bytes);
   Task<Result<proto::Outcome>> propose_large(proto::QueueName queue, BytesView message, BytesView body,
-                                             bool is_admitted);
+                                             uint64_t restorer);
   Task<void> await_other(Task<Result<proto::Outcome>> proposed);
   void end_command(const Result<proto::Outcome>& outcome, size_t bytes);
 

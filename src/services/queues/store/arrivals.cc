@@ -30,6 +30,8 @@ proto::Place lane_for(Queue& queue, const Message& message) {
 }  // namespace
 
 Status Queues::enqueue(Queue& queue, const proto::Command::Enqueue& command, proto::Outcome& outcome) {
+  const bool is_superseded = command.restorer() != 0 && command.restorer() != queue.state.restorer();
+  if (is_superseded) return {};
   if (command.writer() != 0) return enqueue_once(queue, command, outcome);
   for (int index = 0; index < command.messages_size(); ++index) TRY_STATUS(admit(queue, command, index, outcome));
   return {};

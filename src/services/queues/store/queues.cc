@@ -140,6 +140,9 @@ Status Queues::take_for_queue(const proto::Command& command, Queue& queue, proto
       return alter(queue, command.alter());
     case Command::kWake:
       return wake(queue);
+    case Command::kClaim:
+      if (queue.definition.is_resting()) queue.state.set_restorer(command.claim());
+      return {};
     case Command::kReceive:
       return receive(queue, command.receive(), outcome);
     case Command::kChangeLeases:
@@ -211,6 +214,7 @@ Status Queues::alter(Queue& queue, const proto::Definition& wanted) {
 Status Queues::wake(Queue& queue) {
   if (!queue.definition.is_resting()) return {};
   queue.definition.set_is_resting(false);
+  queue.state.clear_restorer();
   queue.state.set_used_us(effects_.time().us);
   queue.state.set_woken_us(effects_.time().us);
   queue.state.set_restored_ready(queue.state.ready());

@@ -350,6 +350,38 @@ TEST_F(QueueStore, ARestingQueueKeepsAllAndItsTimesBeginWhenItWakes) {
   EXPECT_EQ(state()->ready(), 2);
 }
 
+TEST_F(QueueStore, ARestingQueueTakesSavedMessagesOnlyFromTheRestorerThatClaimedItLast) {
+  proto::Command resting = declaration("q", {});
+  resting.mutable_declare()->mutable_definition()->set_is_resting(true);
+  must(resting);
+  const auto claim = [&](uint64_t restorer) {
+    proto::Command command = about("q");
+    command.set_claim(restorer);
+    must(command);
+  };
+  const auto restore = [&](uint64_t restorer, BytesView body) {
+    proto::Command command = about("q");
+    command.mutable_enqueue()->add_messages(Message{.body = body}.encode());
+    command.mutable_enqueue()->set_restorer(restorer);
+    must(command);
+  };
+  claim(1);
+  restore(1, "a");
+  claim(2);
+  group.restart();
+  restore(1, "x");
+  restore(2, "b");
+  publish("c");
+  proto::Command wake = about("q");
+  wake.set_wake(true);
+  must(wake);
+  restore(2, "y");
+  claim(1);
+  restore(1, "z");
+  must(consumption("q", {first_holder, 1}, 9));
+  EXPECT_EQ(delivered(), "1a 1b 1c");
+}
+
 TEST_F(QueueStore, ABackupMissesNoMessageThatBecomesDueMeanwhile) {
   declare();
   publish("a");
