@@ -14,7 +14,7 @@ from typing import Any, Callable, Iterator, Sequence, TypeVar
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 OURS, BASELINE = "Asterism", "baseline"
-PORT_OFFSETS = {OURS: 100, BASELINE: 200}  # peers have the usual ports
+PORT_OFFSETS = {OURS: 300, BASELINE: 200}  # peers have the usual ports, and Flink 8181
 LOWER_IS_BETTER = {"s", "ms", "bytes"}
 
 
