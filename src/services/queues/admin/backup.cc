@@ -270,6 +270,7 @@ Task<Status> QueueBackup::restore_queue(proto::Definition definition, const Rest
     CO_TRY_STATUS(co_await claim(name, restorer));
     CO_TRY_STATUS(co_await browse(name, note_left));
   }
+  const LengthExemption exemption{.restorer = restorer};
   uint64_t saved = 0;
   while (true) {
     CO_TRY(const std::optional<Bytes> content, co_await in.next_content());
@@ -285,9 +286,9 @@ Task<Status> QueueBackup::restore_queue(proto::Definition definition, const Rest
     if (session.sender().is_full()) CO_TRY_STATUS(co_await session.sender().make_room());
     if (message.is_large()) {
       CO_TRY_STATUS(broker_.check_large_bodies_level());
-      CO_TRY_STATUS(co_await session.sender().enqueue_large(name, message.encode(), large_body, receipt, restorer));
+      CO_TRY_STATUS(co_await session.sender().enqueue_large(name, message.encode(), large_body, receipt, exemption));
     } else {
-      session.sender().enqueue(name, message.encode(), receipt, restorer);
+      session.sender().enqueue(name, message.encode(), receipt, exemption);
     }
   }
   CO_TRY_STATUS(co_await session.sender().drain());

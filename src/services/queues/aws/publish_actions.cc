@@ -285,7 +285,7 @@ Task<Checked<void>> distribute(Call& call, const Topic& topic, std::span<const N
       co_await slicer.after_call();
       if (sender.is_full()) CO_TRY_STATUS(co_await sender.make_room());
       sender.enqueue(recipient.queue, message_for(call, *notification, topic, recipient), receipt,
-                     can_admit && recipient.has_shown_room);
+                     {.has_shown_room = can_admit && recipient.has_shown_room});
     }
   }
   CO_TRY_STATUS(co_await sender.drain());

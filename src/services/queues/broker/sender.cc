@@ -12,9 +12,9 @@ constexpr size_t sender_bytes_max = 2 << 20, sender_commands_max = 1024;
 /// What a message weighs beside its bytes.
 constexpr size_t enqueue_weight = 128;
 
-void set_restorer(proto::Command::Enqueue& enqueue, uint64_t restorer) {
-  enqueue.set_restorer(restorer);
-  enqueue.set_is_admitted(restorer != 0);
+void exempt(proto::Command::Enqueue& enqueue, LengthExemption exemption) {
+  enqueue.set_is_admitted(exemption.has_shown_room || exemption.restorer != 0);
+  enqueue.set_restorer(exemption.restorer);
 }
 
 }  // namespace
@@ -27,7 +27,7 @@ Status check_receipt(const Receipt& receipt, bool to_queue) {
 }
 
 void Sender::enqueue(const proto::QueueName& queue, BytesView message, const std::shared_ptr<Receipt>& receipt,
-                     uint64_t restorer) {
+                     LengthExemption exemption) {
   const size_t bytes = message.size() + enqueue_weight;
   const auto earlier = enqueues_.find(queue.name());
   // The other queues of the message need not wait for this one.
@@ -40,7 +40,7 @@ void Sender::enqueue(const proto::QueueName& queue, BytesView message, const std
   Enqueue& batch = enqueues_[queue.name()];
   if (batch.receipts.empty()) *batch.command.mutable_queue() = queue;
   batch.command.mutable_enqueue()->add_messages(message.data(), message.size());
-  set_restorer(*batch.command.mutable_enqueue(), restorer);
+  exempt(*batch.command.mutable_enqueue(), exemption);
   batch.receipts.push_back(receipt);
   batch.bytes += bytes;
   ++receipt->open;
@@ -49,16 +49,16 @@ void Sender::enqueue(const proto::QueueName& queue, BytesView message, const std
 }
 
 Task<Status> Sender::enqueue_large(proto::QueueName queue, BytesView message, BytesView body,
-                                   std::shared_ptr<Receipt> receipt, uint64_t restorer) {
+                                   std::shared_ptr<Receipt> receipt, LengthExemption exemption) {
   flush();
   ++in_flight_;
   ++receipt->open;
-  co_await await_enqueue(propose_large(std::move(queue), message, body, restorer), {std::move(receipt)}, 0);
+  co_await await_enqueue(propose_large(std::move(queue), message, body, exemption), {std::move(receipt)}, 0);
   co_return failure_;
 }
 
 Task<Result<proto::Outcome>> Sender::propose_large(proto::QueueName queue, BytesView message, BytesView body,
-                                                   uint64_t restorer) {
+                                                   LengthExemption exemption) {
   CO_TRY(const uint32_t group, co_await broker_.groups.locate(queue));
   if (!broker_.groups.check_home(group)) {
     proto::Outcome refusal;
@@ -69,7 +69,7 @@ Task<Result<proto::Outcome>> Sender::propose_large(proto::QueueName queue, Bytes
   proto::Command command;
   *command.mutable_queue() = std::move(queue);
   CO_TRY(*command.mutable_enqueue(), co_await upload_body(broker_, use.holder(), message, body));
-  set_restorer(*command.mutable_enqueue(), restorer);
+  exempt(*command.mutable_enqueue(), exemption);
   co_return co_await use.holder().propose(std::move(command));
 }
 

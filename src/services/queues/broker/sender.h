@@ -12,6 +12,12 @@ struct Receipt {
   bool is_refused = false;  // by a queue that is too long, or whose only node is down
 };
 
+/// Why a queue takes messages beyond its maximal length. It is the same for all messages of one sender and queue.
+struct LengthExemption {
+  bool has_shown_room = false;
+  uint64_t restorer = 0;  // see proto::Command::Enqueue
+};
+
 /// Of a complete receipt. `to_queue`: see Publication::needs_queue. Errors: too_large, not_found.
 Status check_receipt(const Receipt& receipt, bool to_queue);
 
@@ -24,16 +30,15 @@ class Sender {
   Sender(Broker& broker, std::function<void()> on_progress)
       : broker_(broker), on_progress_(std::move(on_progress)), held_(&broker.memory), tasks_(broker.context.executor) {}
 
-  /// These collect until flush(). A `restorer` (see proto::Command::Enqueue) is the same for all of one queue, and
-  /// its messages are admitted.
+  /// These collect until flush().
   void enqueue(const proto::QueueName& queue, BytesView message, const std::shared_ptr<Receipt>& receipt,
-               uint64_t restorer = 0);
+               LengthExemption exemption = {});
   /// The holder must outlive the sender.
   void settle(Holder& holder, uint64_t delivery, Settlement kind);
   void flush();
   /// As enqueue(), but it flushes, and waits for the outcome. Errors: failure().
   Task<Status> enqueue_large(proto::QueueName queue, BytesView message, BytesView body,
-                             std::shared_ptr<Receipt> receipt, uint64_t restorer = 0);
+                             std::shared_ptr<Receipt> receipt, LengthExemption exemption = {});
   /// For a command whose outcome is of no interest. It follows all that was collected.
   void send(Holder& holder, proto::Command command);
 
@@ -60,7 +65,7 @@ class Sender {
   Task<void> await_enqueue(Task<Result<proto::Outcome>> proposed, std::vector<std::shared_ptr<Receipt>> receipts,
                            size_t bytes);
   Task<Result<proto::Outcome>> propose_large(proto::QueueName queue, BytesView message, BytesView body,
-                                             uint64_t restorer);
+                                             LengthExemption exemption);
   Task<void> await_other(Task<Result<proto::Outcome>> proposed);
   void end_command(const Result<proto::Outcome>& outcome, size_t bytes);
 
