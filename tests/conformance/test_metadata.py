@@ -3,7 +3,7 @@
 import struct
 
 import pytest
-from cassandra import AlreadyExists, InvalidRequest, Unavailable
+from cassandra import AlreadyExists, InvalidRequest, ReadTimeout, Unavailable
 from cassandra.metadata import Murmur3Token
 
 from cql import CL, connect, keyspace
@@ -156,5 +156,5 @@ def test_rows_are_where_the_token_map_says(cluster, driver, things):
 def row_of(session, k):
     try:
         return session.execute(f"SELECT v FROM single.t WHERE k = {k}").one()
-    except Unavailable:
+    except (Unavailable, ReadTimeout):  # a coordinator that suspects the replica only now ends the reads in flight
         return None
