@@ -439,16 +439,33 @@ TEST(ClusterFiles, ADamagedCopyIsKeptOnlyIfItIsTheLast) {
   }
 }
 
+Result<std::vector<std::string>> verify_pieces(Cluster& cluster) {
+  return cluster.run(1, [](TestNode& node) -> Task<Result<std::vector<std::string>>> {
+    co_return co_await node.piece_verifier().verify(node.context().executor.now() + 60s);
+  }(cluster.node(1)));
+}
+
+TEST(ClusterFiles, ADamagedCopyThatVerifyFindsIsMadeAgain) {
+  constexpr size_t bytes = 500'000;
+  Cluster cluster(3);
+  ASSERT_TRUE(cluster.run(0, Cluster::write(cluster.files(0), "/f", some_bytes(bytes, 1))));
+  const uint64_t piece = cluster.parts(0, "/f").front().piece;
+  const std::string file = fmt::format("files/{:x}/{:x}", piece / PieceStore::folder_ids, piece);
+  ASSERT_TRUE(cluster.machine(2).disk().store().corrupt(file, bytes)) << "its first checksum";
+  cluster.machine(2).crash(sim::Crash::kill);  // it has the checksums in memory
+  cluster.machine(2).start();
+  cluster.wait_for_all();
+  EXPECT_EQ(*verify_pieces(cluster), std::vector<std::string>{"copies of contents that n3 lacks or has damaged: 1"});
+  cluster.simulation.run_for(15s);  // before the node reads all its copies by itself
+  EXPECT_EQ(*verify_pieces(cluster), std::vector<std::string>());
+  EXPECT_EQ(cluster.parts(0, "/f").front().nodes.size(), 3u);
+}
+
 TEST(ClusterFiles, VerifyFindsCopiesThatAreMissingOrDiffer) {
   Cluster cluster(3);
   for (const char* path : {"/a", "/b"})
     ASSERT_TRUE(cluster.run(0, Cluster::write(cluster.files(0), path, some_bytes(500'000, 1))));
-  const auto verify = [&] {
-    return cluster.run(1, [](TestNode& node) -> Task<Result<std::vector<std::string>>> {
-      co_return co_await node.piece_verifier().verify(node.context().executor.now() + 60s);
-    }(cluster.node(1)));
-  };
-  EXPECT_EQ(*verify(), std::vector<std::string>());
+  EXPECT_EQ(*verify_pieces(cluster), std::vector<std::string>());
 
   const uint64_t missing = cluster.parts(0, "/a").front().piece, changed = cluster.parts(0, "/b").front().piece;
   ASSERT_TRUE(cluster.run(2, [](PieceStore& store, uint64_t lost, uint64_t other) -> Task<Status> {
@@ -457,10 +474,10 @@ TEST(ClusterFiles, VerifyFindsCopiesThatAreMissingOrDiffer) {
     CO_TRY_STATUS(co_await store.write(other, 0, pieces_of(some_bytes(500'000, 2))));
     co_return co_await store.finish(other);
   }(cluster.files(2).pieces().store(), missing, changed)));
-  EXPECT_EQ(*verify(), (std::vector<std::string>{"copies of contents that n3 lacks or has damaged: 1",
-                                                 "copies of contents that differ on n1 and n3: 1"}));
+  EXPECT_EQ(*verify_pieces(cluster), (std::vector<std::string>{"copies of contents that n3 lacks or has damaged: 1",
+                                                               "copies of contents that differ on n1 and n3: 1"}));
   cluster.machine(2).crash(sim::Crash::kill);
-  EXPECT_EQ(verify()->size(), 1u) << "what was not compared counts";
+  EXPECT_EQ(verify_pieces(cluster)->size(), 1u) << "what was not compared counts";
 }
 
 TEST(ClusterFiles, DamageIsFoundThoughNobodyReads) {

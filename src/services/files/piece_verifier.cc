@@ -4,6 +4,9 @@
 
 namespace asterism {
 
+/// No piece is so long. The names may forget a damaged copy before the verifier asks them, so the answer must name it.
+constexpr uint64_t damaged_digest = UINT64_MAX;
+
 PieceVerifier::PieceVerifier(ServiceContext& context, NamesClient& names, PieceNetwork& pieces)
     : context_(context), names_(names), pieces_(pieces) {
   context.member.rpc.handle(rpc_method::piece_digests,
@@ -20,9 +23,10 @@ Task<Result<Bytes>> PieceVerifier::serve_digests(RpcRequest request) {
   ByteWriter out(answer);
   for (const auto& [piece, bytes] : stored.value_or(std::vector<PieceStore::Stored>())) {
     const auto digest = co_await pieces_.store().digest(piece);
-    if (!digest) continue;  // it is being written, or damaged and as good as missing
+    if (!digest && digest.error().code == ErrorCode::not_found) continue;  // it is being written, or was just removed
+    if (!digest) (void)co_await pieces_.read_own(piece, 0, 1);             // which has a damaged copy made again
     out.varint(piece);
-    out.u64_be(*digest);
+    out.u64_be(digest.value_or(damaged_digest));
   }
   co_return answer;
 }
@@ -73,8 +77,8 @@ Task<Status> PieceVerifier::compare(uint64_t folder, Differences& differences, I
     }
     for (const uint64_t piece : wanted) {
       const auto digest = found->find(piece);
-      if (digest == found->end()) {
-        if (co_await still_has(node, piece)) ++differences.missing[node];
+      if (digest == found->end() || digest->second == damaged_digest) {
+        if (digest != found->end() || co_await still_has(node, piece)) ++differences.missing[node];
         continue;
       }
       const auto& [other, known] = first.try_emplace(piece, node, digest->second).first->second;
