@@ -29,7 +29,7 @@ namespace {
 constexpr Duration form_limit = 60s;
 constexpr Duration set_up_limit = 120s;
 constexpr Duration converge_limit = 120s;
-constexpr Duration check_limit = 300s, verify_limit = 60s;
+constexpr Duration check_limit = 300s, verify_limit = 60s, repair_limit = 15s;
 constexpr uint64_t entry_bytes_most = 256 << 10;
 constexpr double members_share = 0.35;       // of runs in which members change
 constexpr double purges_share = 0.3;         // of runs in which deletions are forgotten
@@ -129,7 +129,7 @@ class Run {
   bool settle();
   void count_purged();
   Task<void> look_for_differences(std::string& found, bool& done);
-  Task<void> compare_services();
+  Task<void> compare_services(bool awaits_repair);
 
   RunOptions options_;
   sim::Simulation simulation_;
@@ -255,8 +255,8 @@ Task<void> Run::look_for_differences(std::string& found, bool& done) {
   }
 }
 
-/// As `asterism verify` does.
-Task<void> Run::compare_services() {
+/// As `asterism verify` does. It may be the first to read a flipped bit of a file's copy, which is then made again.
+Task<void> Run::compare_services(bool awaits_repair) {
   using Differences = std::vector<std::pair<std::string, std::string>>;
   const auto found =
       co_await call_node<Differences>(*cluster_, cluster_->node_after(cluster_->nodes() - 1), verify_limit,
@@ -264,6 +264,11 @@ Task<void> Run::compare_services() {
                                         co_return co_await node.verify_services(deadline);
                                       });
   if (!found) co_return verdict_.fail("services cannot be compared: " + found.error().to_string());
+  const auto is_of_files = [](const auto& difference) { return difference.first == "files"; };
+  if (awaits_repair && !found->empty() && std::ranges::all_of(*found, is_of_files)) {
+    co_await sleep_for(repair_limit);
+    co_return co_await compare_services(/*awaits_repair=*/false);
+  }
   for (const auto& [service, difference] : *found) verdict_.fail(fmt::format("{}: {}", service, difference));
 }
 
@@ -425,7 +430,8 @@ bool Run::loads_ended() const { return load_->ended() && std::ranges::all_of(wor
 void Run::check_services() {
   for (const auto& workload : workloads_)
     if (!await("the final check of " + workload->describe(), workload->final_check(), check_limit)) return;
-  if (has_services_) await("a comparison of services", compare_services(), check_limit);
+  const bool has_flipped_bits = damage_ && damage_->flips() > 0;
+  if (has_services_) await("a comparison of services", compare_services(has_flipped_bits), check_limit);
 }
 
 /// The workloads' commands are short, so only short slices make them give way. No planted bug needs that.
