@@ -111,6 +111,7 @@ void MemberLoad::start() {
 }
 
 Task<void> MemberLoad::work() {
+  bool upgrade_is_due = plan_.upgrades();
   for (const MemberPlan::Step& step : plan_.steps) {
     co_await sleep_for(sim::random_between(random_, 0ms, plan_.pause_most));
     if (stopping_ || verdict_.failed()) break;
@@ -123,8 +124,11 @@ Task<void> MemberLoad::work() {
     else
       co_await carry_out(step);
     co_await companions.join();
+    if (step.what == MemberStep::upgrade) upgrade_is_due = false;
     if (step.what != MemberStep::upgrade && step.what != MemberStep::rebalance) co_await wait_for_replicas();
   }
+  // Final checks use what only the newest release has, such as S3.
+  if (upgrade_is_due && !verdict_.failed()) co_await upgrade();
   working_ = false;
 }
 
