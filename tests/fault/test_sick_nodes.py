@@ -3,6 +3,7 @@
 import contextlib
 import os
 import shutil
+import subprocess
 import time
 
 import pytest
@@ -11,7 +12,7 @@ import requests
 import keys
 from acknowledged import Writers
 from block_device import on_block_device
-from cluster import Cluster, command, own_status, wait_until
+from cluster import ASTERISM, Cluster, command, own_status, wait_until
 from emergency import must, run, states, status, wait_for_ok
 from namespaces import NETWORK, NamespaceCluster, ip, why_not
 
@@ -84,10 +85,12 @@ def test_with_the_setting_off_a_sick_node_is_only_named(tmp_path):
         must(cluster, "settings", "step_aside", "off")
         wait_until(lambda: own_status(cluster.nodes[0])["settings"]["step_aside"] == "off", 20, "n1 to know the setting")
         must(cluster, "topic", "create", "wakes")
-        with device.hanging():
-            run(cluster, "settings", "balancer", "off")  # a write, whose answer may wait for n1
+        # It makes n1 write. If n1 leads the metadata, the command gets no answer for a minute.
+        write = [ASTERISM, "settings", "balancer", "off", "--data", cluster.data]
+        with device.hanging(), subprocess.Popen(write, stdout=subprocess.DEVNULL) as writing:
             wait_until_all_say(cluster, "n1 is sick and serves on: its disk is slow or hangs")
             assert health(cluster) == [200] * 3
+            writing.kill()
 
 
 @contextlib.contextmanager
