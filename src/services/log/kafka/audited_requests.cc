@@ -21,7 +21,7 @@ void AuditedRequest::add_config(std::string_view name, const std::optional<std::
 }
 
 Task<void> AuditedRequest::record_part(std::string name, Status outcome) {
-  if (!outcome && ++refusals_ > audited_refusals_max) co_return;
+  if (!outcome && ++refusals_ > audited_refusals_max) co_return co_await slicer_.after_item();
   context_.audit.change(role_name(client_.principal), client_.address, fmt::format("{} {}{}", act_, name, details_),
                         outcome);
   co_await yield_now();

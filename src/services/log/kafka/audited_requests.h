@@ -2,6 +2,7 @@
 // about permissions.
 #pragma once
 
+#include "engine/runtime/slices.h"
 #include "front/service/service.h"
 #include "services/log/kafka/connected_client.h"
 #include "services/log/kafka/messages/all.h"
@@ -78,6 +79,7 @@ class AuditedRequest {
   std::string details_;
   bool is_trial_ = false;
   size_t refusals_ = 0;
+  Slicer slicer_;
 };
 
 }  // namespace asterism::kafka
