@@ -129,7 +129,7 @@ class Run {
   bool settle();
   void count_purged();
   Task<void> look_for_differences(std::string& found, bool& done);
-  Task<void> compare_services(bool awaits_repair);
+  Task<void> compare_services(Instant repaired_by);
 
   RunOptions options_;
   sim::Simulation simulation_;
@@ -256,7 +256,7 @@ Task<void> Run::look_for_differences(std::string& found, bool& done) {
 }
 
 /// As `asterism verify` does. It may be the first to read a flipped bit of a file's copy, which is then made again.
-Task<void> Run::compare_services(bool awaits_repair) {
+Task<void> Run::compare_services(Instant repaired_by) {
   using Differences = std::vector<std::pair<std::string, std::string>>;
   const auto found =
       co_await call_node<Differences>(*cluster_, cluster_->node_after(cluster_->nodes() - 1), verify_limit,
@@ -265,9 +265,9 @@ Task<void> Run::compare_services(bool awaits_repair) {
                                       });
   if (!found) co_return verdict_.fail("services cannot be compared: " + found.error().to_string());
   const auto is_of_files = [](const auto& difference) { return difference.first == "files"; };
-  if (awaits_repair && !found->empty() && std::ranges::all_of(*found, is_of_files)) {
-    co_await sleep_for(repair_limit);
-    co_return co_await compare_services(/*awaits_repair=*/false);
+  if (simulation_.now() < repaired_by && !found->empty() && std::ranges::all_of(*found, is_of_files)) {
+    co_await sleep_for(500ms);
+    co_return co_await compare_services(repaired_by);
   }
   for (const auto& [service, difference] : *found) verdict_.fail(fmt::format("{}: {}", service, difference));
 }
@@ -431,7 +431,8 @@ void Run::check_services() {
   for (const auto& workload : workloads_)
     if (!await("the final check of " + workload->describe(), workload->final_check(), check_limit)) return;
   const bool has_flipped_bits = damage_ && damage_->flips() > 0;
-  if (has_services_) await("a comparison of services", compare_services(has_flipped_bits), check_limit);
+  const Instant repaired_by = simulation_.now() + (has_flipped_bits ? repair_limit : Duration{0});
+  if (has_services_) await("a comparison of services", compare_services(repaired_by), check_limit);
 }
 
 /// The workloads' commands are short, so only short slices make them give way. No planted bug needs that.
