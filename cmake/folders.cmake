@@ -1,4 +1,4 @@
-# The libraries, unit tests and fuzzers of the folders of src/ (docs/design/building.md).
+# The libraries, unit tests and fuzzers of the folders of src/ (docs/internals/building.md).
 
 # The compiler's options for code whose speed does not matter.
 set(unoptimised $<$<CONFIG:Release>:-O0 -fno-profile-use -fno-profile-generate>)

@@ -1,4 +1,4 @@
-# Precompiled headers, for release builds without ccache (docs/design/building.md).
+# Precompiled headers, for release builds without ccache (docs/internals/building.md).
 
 set(standard_headers <algorithm> <array> <charconv> <chrono> <cmath> <coroutine> <deque> <expected> <functional> <list>
                      <map> <memory> <optional> <ranges> <set> <span> <string> <unordered_map> <variant> <vector>

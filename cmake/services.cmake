@@ -1,4 +1,4 @@
-# Chooses the services of the build from ASTERISM_BUILD_SERVICES (docs/design/building.md). Sets built_services and
+# Chooses the services of the build from ASTERISM_BUILD_SERVICES (docs/internals/building.md). Sets built_services and
 # lacking_services, and writes the header built.h.
 set(all_services tables log queues keys databases streams files jobs swarms content applications ledgers)
 # A service is built with those whose data it cannot do without (front/service/neighbours.h).

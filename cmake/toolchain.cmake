@@ -1,6 +1,6 @@
 # Compiler settings that hold for every target. Warnings are errors and assertions stay on.
 if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "Clang" OR CMAKE_CXX_COMPILER_VERSION VERSION_LESS 19)
-  message(FATAL_ERROR "Asterism builds with clang 19 (docs/design/building.md): run ./asterism, or cmake --preset release")
+  message(FATAL_ERROR "Asterism builds with clang 19 (docs/internals/building.md): run ./asterism, or cmake --preset release")
 endif()
 
 # The compiler is faster with mimalloc, and with its heap in huge pages.
@@ -24,7 +24,7 @@ add_compile_options(-Wall -Wextra -Wshadow -Woverloaded-virtual -Wimplicit-fallt
                     -ffile-prefix-map=${CMAKE_SOURCE_DIR}/=)
 add_link_options(-fuse-ld=lld-19)
 
-# The release build is optimised by a profile of what nodes do under load (docs/design/building.md), which
+# The release build is optimised by a profile of what nodes do under load (docs/internals/building.md), which
 # cmake/profile makes with a build that counts. What has changed since then is compiled as without one.
 set(profile_names "SHELL:-mllvm -static-func-full-module-prefix=false")  # the same in every folder
 if(ASTERISM_COUNTING)

@@ -511,7 +511,7 @@ set_tests_properties(extra.gocql extra.python_driver extra.librdkafka extra.pika
                      extra.mappers extra.analysts_tools extra.beside_flink
                      PROPERTIES TIMEOUT 3600 LABELS extra RESOURCE_LOCK cluster SKIP_RETURN_CODE 77
                      ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism;ASTERISM_BUILD=${CMAKE_BINARY_DIR}")
-# The systems of docs/systems.md, a suite for each.
+# The systems of docs/start/systems.md, a suite for each.
 file(GLOB whole_systems RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} systems/test_*.py)
 foreach(file IN LISTS whole_systems)
   string(REGEX REPLACE "systems/test_(.*)\\.py" "extra.systems.\\1" name ${file})

@@ -1,5 +1,5 @@
 // The section "backup_schedule" of the metadata log: the schedule of the backups that the cluster takes itself, and how
-// its runs went (docs/design/backups.md#the-schedule). Pure.
+// its runs went (docs/internals/backups.md#the-schedule). Pure.
 #pragma once
 
 #include <optional>

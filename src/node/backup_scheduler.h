@@ -1,4 +1,4 @@
-// Runs the schedule of backups (docs/design/backups.md#the-schedule). The metadata's leader gives each run to one node.
+// Runs the schedule of backups (docs/internals/backups.md#the-schedule). The metadata's leader gives a run to one node.
 #pragma once
 
 #include <boost/json/object.hpp>

@@ -1,4 +1,4 @@
-// A node's side of `asterism backup` and `asterism restore` (docs/design/backups.md).
+// A node's side of `asterism backup` and `asterism restore` (docs/internals/backups.md).
 //
 // Requests and answers are BackupMessages. Any node takes a request, and passes it on to the node that it names. A
 // command uses them with nodes of its own release only.

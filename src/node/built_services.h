@@ -1,4 +1,4 @@
-// The services that the build has chosen (docs/design/building.md).
+// The services that the build has chosen (docs/internals/building.md).
 #pragma once
 
 namespace asterism {

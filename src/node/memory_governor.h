@@ -1,4 +1,4 @@
-// Keeps a node near its budget of memory. See docs/design/scheduling.md#memory.
+// Keeps a node near its budget of memory. See docs/internals/scheduling.md#memory.
 #pragma once
 
 #include "engine/base/memory_allowance.h"

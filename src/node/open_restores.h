@@ -1,5 +1,5 @@
 // The section "restores" of the metadata log: the restores that have not ended, and what rests until they do
-// (docs/design/backups.md#resting).
+// (docs/internals/backups.md#resting).
 #pragma once
 
 #include "engine/cluster/feature_level.h"

@@ -12,7 +12,7 @@ namespace asterism::services_test {
 using Rows = std::vector<std::string>;
 
 /// The rows of the table below a heading of a page, without backquotes and without the last column.
-Rows documented(std::string_view heading, const char* path = "docs/cluster.md") {
+Rows documented(std::string_view heading, const char* path = "docs/operate/cluster.md") {
   std::ifstream page(path);
   std::string line;
   while (std::getline(page, line) && line != heading) continue;
@@ -43,7 +43,7 @@ TEST(Services, TheDocsListTheirSharesOfMemoryWhoseSumIsBounded) {
     if (service.memory_share > 0) rows.push_back(fmt::format("{} | {}", service.name, service.memory_share));
     sum += service.memory_share;
   }
-  EXPECT_EQ(documented("### Shares of the other services", "docs/limits.md"), rows);
+  EXPECT_EQ(documented("### Shares of the other services", "docs/reference/limits.md"), rows);
   // The 32 of SQL's queries come on top of what tables leave, so the budget is not kept if all are used.
   EXPECT_LE(sum, 100U + 32U);
 }

@@ -32,7 +32,7 @@ static std::pair<uint64_t, uint64_t> unmarked_records(BytesView segment) {
 }
 
 /// Spares the last batch if no mark follows it: no log can tell damage there from a torn tail
-/// (docs/design/write-ahead-log.md). Returns what flip_random_byte() does.
+/// (docs/internals/write-ahead-log.md). Returns what flip_random_byte() does.
 static std::string flip_in_log(sim::FileStore& store, Random& random) {
   store.connect();
   std::string newest;

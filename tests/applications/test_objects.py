@@ -1,4 +1,4 @@
-"""Objects: the programs of docs/objects.md, their life cycle and their timers."""
+"""Objects: the programs of docs/services/applications/objects.md, their life cycle and their timers."""
 
 import concurrent.futures
 import time

@@ -1,11 +1,11 @@
-"""docs/course.md, as typed."""
+"""docs/learn/course.md, as typed."""
 
 import re
 
 from cluster import ROOT, command
 from typed_pages import check, checkout, steps_of_blocks
 
-COURSE = (ROOT / "docs/course.md").read_text()
+COURSE = (ROOT / "docs/learn/course.md").read_text()
 
 
 def test_the_commands_print_what_the_course_shows(tmp_path):

@@ -1,4 +1,4 @@
-"""A cluster of three machines with TLS and logins, set up as docs/cluster.md says, and a laptop that holds no node."""
+"""A cluster of three machines with TLS and logins, set up as docs/operate/cluster.md says, and a laptop that holds no node."""
 
 import json
 import re

@@ -1,4 +1,4 @@
-"""docs/tour.md, as typed, in a folder that has only the program and examples/. The tests run in order."""
+"""docs/start/tour.md, as typed, in a folder that has only the program and examples/. The tests run in order."""
 
 import os
 import re
@@ -10,7 +10,7 @@ import pytest
 from cluster import ROOT
 from typed_pages import check, checkout, start, steps_of_blocks
 
-TOUR = (ROOT / "docs/tour.md").read_text()
+TOUR = (ROOT / "docs/start/tour.md").read_text()
 
 
 def steps_of_table(foreground):

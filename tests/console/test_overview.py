@@ -153,7 +153,7 @@ def test_curves_have_their_past_when_the_page_opens(page, busy):
 
 
 def test_the_picture_with_a_killed_node(page, busy, tmp_path, request):
-    """docs/console-dark.png: with --pictures=docs it is made anew."""
+    """docs/images/console-dark.png: with --pictures=docs it is made anew."""
     wanted = request.config.getoption("--pictures")
     picture = pathlib.Path(wanted or tmp_path) / "console-dark.png"
     page.size(1280, 1130)

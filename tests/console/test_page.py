@@ -211,7 +211,7 @@ def test_a_phone_needs_no_sideways_scrolling(page, shop):
 
 
 def test_a_picture_of_tables(page, shop, tmp_path, request):
-    """docs/console-tables.png: with --pictures=docs it is made anew."""
+    """docs/images/console-tables.png: with --pictures=docs it is made anew."""
     picture = pathlib.Path(request.config.getoption("--pictures") or tmp_path) / "console-tables.png"
     page.size(1280, 860)
     page.open(*at(shop), "/#tables")
@@ -223,7 +223,7 @@ def test_a_picture_of_tables(page, shop, tmp_path, request):
 
 
 def test_a_picture_of_a_move(page, shop, tmp_path_factory, request):
-    """docs/console-move.png: a node that joins while clients write, with more rows and keyspaces than the other tests have."""
+    """docs/images/console-move.png: a node that joins while clients write, with more rows and keyspaces than the other tests have."""
     wanted = request.config.getoption("--pictures")
     folder = pathlib.Path(wanted or tmp_path_factory.mktemp("pictures"))
     for i in range(18 if wanted else 1):

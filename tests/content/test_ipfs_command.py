@@ -13,7 +13,7 @@ import requests
 
 from cluster import ASTERISM, OTHER_PORT_OFFSET, Cluster, command, wait_until
 
-DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs/content.md"
+DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs/services/content/README.md"
 
 
 def must(cluster, *arguments):

@@ -104,7 +104,7 @@ def run(folder, *arguments, status=0, timeout=120):
 
 
 def manual(clone):
-    return "\n".join(page.read_text() for page in [clone / "README.md", *sorted((clone / "docs").glob("*.md"))])
+    return "\n".join(page.read_text() for page in [clone / "README.md", *sorted((clone / "docs").rglob("*.md"))])
 
 
 def test_every_command_of_the_manual_is_one(clone):

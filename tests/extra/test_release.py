@@ -110,7 +110,7 @@ def take_the_tour(root, program, user):
     (folder / "asterism").chmod(0o755)
     with standard_ports():
         try:
-            for typed, shown in steps_of_blocks((ROOT / "docs/tour.md").read_text()):
+            for typed, shown in steps_of_blocks((ROOT / "docs/start/tour.md").read_text()):
                 check(folder, typed, shown)
             use_databases(folder)
         finally:
@@ -128,7 +128,7 @@ def test_the_wheel_passes_the_tour_for_root(root, wheel):
 
 
 def test_the_fixture_passes_its_example(root, wheel):
-    (example,) = re.findall(r"^```python\n(.*?)^```", (ROOT / "docs/installing.md").read_text(), re.M | re.S)
+    (example,) = re.findall(r"^```python\n(.*?)^```", (ROOT / "docs/start/install.md").read_text(), re.M | re.S)
     (root / "srv/test_example.py").write_text(example + MORE_TESTS)
     with standard_ports():
         done = subprocess.run(inside(root, "/opt/venv/bin/python", "-m", "pytest", "--strict-markers", "/srv/test_example.py"),

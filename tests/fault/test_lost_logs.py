@@ -1,4 +1,4 @@
-"""Nodes return with a damaged or an empty write-ahead log, or with a new disk: docs/design/disk-failures.md."""
+"""Nodes return with a damaged or an empty write-ahead log, or with a new disk: docs/internals/disk-failures.md."""
 
 import contextlib
 import json

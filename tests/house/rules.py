@@ -233,7 +233,7 @@ def folders_without_readme(tree):
             if f"{folder}/README.md" not in tree.files and not alike.fullmatch(folder)]
 
 
-def wrong_map(tree, page="docs/ARCHITECTURE.md"):
+def wrong_map(tree, page="docs/internals/architecture.md"):
     """The map names folders in code spans: a row of a table begins with | `src/engine/base/` |. A README names the
     directories below its own."""
     if page not in tree.files:

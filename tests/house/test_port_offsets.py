@@ -14,7 +14,7 @@ HTTP, RPC = 7070, 7000
 
 
 def standard_ports():
-    table = (pathlib.Path(__file__).parents[2] / "docs" / "cluster.md").read_text()
+    table = (pathlib.Path(__file__).parents[2] / "docs/operate/cluster.md").read_text()
     return {HTTP, RPC, *map(int, re.findall(r"-port` \| ([1-9]\d+) \|", table))}
 
 

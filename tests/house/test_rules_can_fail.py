@@ -129,7 +129,7 @@ def test_folder_without_readme(plant):
 
 def test_map_that_is_not_true(plant):
     page = "| `src/engine/ports/` | doors |\n| `src/engine/base/` | all |\n| `src/gone/` | was |\n"
-    wrong = rules.wrong_map(plant({"docs/ARCHITECTURE.md": page, "src/engine/base/a.h": "", "src/engine/ports/a.h": "",
+    wrong = rules.wrong_map(plant({"docs/internals/architecture.md": page, "src/engine/base/a.h": "", "src/engine/ports/a.h": "",
                                    "src/engine/raft/b.h": ""}))
     assert any("lacks src/engine/raft/" in line for line in wrong) and any("src/gone/" in line for line in wrong)
     assert any("not in the order" in line for line in wrong)

@@ -44,7 +44,7 @@ def test_streaming_jobs_give_what_hadoop_gives(jobs, case):
 
 
 def test_the_tour_ends_in_a_chart(jobs):
-    tour = re.search(r"```sh\n(.*?)```", (ROOT / "docs/jobs.md").read_text(), re.S)[1].split("\n", 1)[1]
+    tour = re.search(r"```sh\n(.*?)```", (ROOT / "docs/services/jobs/README.md").read_text(), re.S)[1].split("\n", 1)[1]
     (jobs.folder / "asterism-data").symlink_to(jobs.cluster.data)
     done = subprocess.run(["sh", "-ec", tour.replace("./asterism", ASTERISM)], cwd=jobs.folder, capture_output=True,
                           text=True, timeout=120)

@@ -1,5 +1,5 @@
 """Random JSON, operators, functions and parts of collections from a seed, on a table with a column of each type. Some
-arguments have the wrong type or value on purpose. The differences that docs/tables.md lists are left out."""
+arguments have the wrong type or value on purpose. The differences that docs/services/tables/README.md lists are left out."""
 
 import json
 import re

@@ -1,4 +1,4 @@
-"""Clusters that are set up from the Debian package by the commands of docs/cluster.md."""
+"""Clusters that are set up from the Debian package by the commands of docs/operate/cluster.md."""
 
 import json
 import os

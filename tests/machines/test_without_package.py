@@ -1,4 +1,4 @@
-"""Two machines that have only the program, set up by the commands of docs/cluster.md."""
+"""Two machines that have only the program, set up by the commands of docs/operate/cluster.md."""
 
 import json
 import shutil

@@ -48,7 +48,7 @@ NAMES = [line.split()[0] for line in story("list").stdout.splitlines()]
 
 
 def test_the_index_has_the_stories_of_the_list():
-    index = (pathlib.Path(__file__).parents[2] / "docs/stories.md").read_text().split("```")[0]
+    index = (pathlib.Path(__file__).parents[2] / "docs/learn/stories.md").read_text().split("```")[0]
     assert [line.split("`")[1] for line in index.splitlines() if line.startswith("| `")] == NAMES
     entries = json.loads(story("list", "--json").stdout)
     assert [entry["name"] for entry in entries] == NAMES

@@ -1,10 +1,10 @@
-"""The tests take the systems' versions and settings from docs/systems.md, so that the page says what they run."""
+"""The tests take the systems' versions and settings from docs/start/systems.md, so that the page says what they run."""
 
 import re
 
 from cluster import ROOT
 
-TEXT = (ROOT / "docs/systems.md").read_text()
+TEXT = (ROOT / "docs/start/systems.md").read_text()
 HOSTS = re.search(r"^```\n(127.*?)^```", TEXT, re.M | re.S)[1]
 
 

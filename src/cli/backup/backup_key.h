@@ -1,4 +1,4 @@
-// The key of an encrypted backup folder (docs/design/backups.md#encryption). Pure.
+// The key of an encrypted backup folder (docs/internals/backups.md#encryption). Pure.
 #pragma once
 
 #include "engine/base/bytes.h"

@@ -7,7 +7,7 @@ namespace asterism::backup_key_test {
 const std::string digits = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef";
 const Bytes salt(BackupKey::salt_bytes, 's');
 
-/// Computed from docs/design/backups.md#encryption with Python's hmac and cryptography. Released folders rest on them.
+/// Computed from docs/internals/backups.md#encryption with Python's hmac and cryptography. Released folders need them.
 TEST(BackupKey, GivesTheBytesOfFormat2) {
   const BackupKey key = BackupKey::parse(digits + "\r\n").value();
   EXPECT_EQ(key.text(), digits);

@@ -1,4 +1,4 @@
-// The one writer of a bucket's backups (docs/design/backups.md#one-writer).
+// The one writer of a bucket's backups (docs/internals/backups.md#one-writer).
 //
 // The object `lock` has a line "SECONDS OWNER RENEWALS", and changes only by conditional writes. Whoever has seen it
 // unchanged for so many seconds may take it. A free lock has 0 seconds.

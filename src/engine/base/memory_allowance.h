@@ -1,4 +1,4 @@
-// How much of their configured sizes a core's caches and buffers may use now. See docs/design/scheduling.md#memory.
+// How much of their configured sizes a core's caches and buffers may use now. See docs/internals/scheduling.md#memory.
 #pragma once
 
 #include <cstdint>

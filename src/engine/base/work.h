@@ -1,4 +1,4 @@
-// Counted work: how code that may run for long lets others have the event loop. See docs/design/scheduling.md.
+// Counted work: how code that may run for long lets others have the event loop. See docs/internals/scheduling.md.
 #pragma once
 
 #include <cstdint>

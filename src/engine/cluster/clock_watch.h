@@ -1,4 +1,4 @@
-// Compares a node's wall clock with those of other machines, and sets its AgreedClock. See docs/design/clocks.md.
+// Compares a node's wall clock with those of other machines, and sets its AgreedClock. See docs/internals/clocks.md.
 #pragma once
 
 #include "engine/cluster/member.h"

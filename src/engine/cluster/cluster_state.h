@@ -49,7 +49,7 @@ struct NodeInfo {
 /// The unit of placement.
 ///
 /// A shard moves in two phases, each begun and ended by a command of the metadata log that raises the epoch
-/// (docs/design/members-and-balance.md). Copying: writes must reach their level among `replicas` and among
+/// (docs/internals/members-and-balance.md). Copying: writes must reach their level among `replicas` and among
 /// `target`, reads ask `replicas`. Settling: reads must reach theirs among both too. Then `target` takes over.
 struct Shard {
   ShardId id;

@@ -1,4 +1,4 @@
-// Turns what a node observes into its verdict. See docs/design/sick-nodes.md. Pure: time comes in with every call.
+// Turns what a node observes into its verdict. See docs/internals/sick-nodes.md. Pure: time comes in with every call.
 #pragma once
 
 #include <optional>

@@ -1,4 +1,4 @@
-// Ways out for consensus groups with damaged or lost replicas (docs/design/disk-failures.md).
+// Ways out for consensus groups with damaged or lost replicas (docs/internals/disk-failures.md).
 #pragma once
 
 #include "engine/cluster/group_survey.h"

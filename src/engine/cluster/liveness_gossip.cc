@@ -1,4 +1,4 @@
-// Liveness in a large cluster: see docs/design/large-clusters.md.
+// Liveness in a large cluster: see docs/internals/large-clusters.md.
 #include <algorithm>
 #include <array>
 #include <ranges>

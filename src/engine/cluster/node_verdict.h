@@ -1,4 +1,4 @@
-// What a node finds of its own health, and tells the others with each ping. See docs/design/sick-nodes.md. Pure.
+// What a node finds of its own health, and tells the others with each ping. See docs/internals/sick-nodes.md. Pure.
 #pragma once
 
 #include <cstdint>

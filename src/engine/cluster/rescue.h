@@ -1,4 +1,4 @@
-// Makes a working cluster of the minority that a disaster has left (docs/design/rescue.md).
+// Makes a working cluster of the minority that a disaster has left (docs/internals/rescue.md).
 #pragma once
 
 #include "engine/cluster/rescue_plan.h"

@@ -1,4 +1,4 @@
-// Observes a node's disk, clock and links, and has a sick node step aside. See docs/design/sick-nodes.md.
+// Observes a node's disk, clock and links, and has a sick node step aside. See docs/internals/sick-nodes.md.
 #pragma once
 
 #include "engine/cluster/diagnosis.h"

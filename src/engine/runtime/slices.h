@@ -1,4 +1,4 @@
-// How a request whose size a client decides gives way. See docs/design/scheduling.md.
+// How a request whose size a client decides gives way. See docs/internals/scheduling.md.
 #pragma once
 
 #include "engine/runtime/fiber.h"

@@ -1,4 +1,4 @@
-// Keeps a store's files in proportion to its live data (docs/design/store.md#the-disk-of-a-cache).
+// Keeps a store's files in proportion to its live data (docs/internals/store.md#the-disk-of-a-cache).
 #include <algorithm>
 
 #include "engine/runtime/io.h"

@@ -1,4 +1,4 @@
-// Bounds the memory of the large requests of all protocols. See docs/design/scheduling.md#large-requests.
+// Bounds the memory of the large requests of all protocols. See docs/internals/scheduling.md#large-requests.
 #pragma once
 
 #include <list>

@@ -1,4 +1,4 @@
-// The rows of a service as other services read, follow and write them (docs/design/feeds.md).
+// The rows of a service as other services read, follow and write them (docs/internals/feeds.md).
 //
 // Each call acts for a user, as those of service/neighbours.h do. Errors of all: unauthorized; not_found and
 // invalid_argument, which last until somebody changes the source or the target; any other may pass.

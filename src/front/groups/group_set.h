@@ -1,5 +1,5 @@
 // The many consensus groups of a service: found by key, each created at its first use, and reached from any node.
-// See docs/design/group-sets.md.
+// See docs/internals/group-sets.md.
 #pragma once
 
 #include "engine/cluster/member.h"
@@ -28,7 +28,7 @@ class GroupSet {
     std::string folder;
     /// Up to group_set::groups_max. The set refuses all calls if another number is stored.
     uint32_t groups = 0;
-    /// One of the service's own range: see "Adding a service" in docs/ARCHITECTURE.md.
+    /// One of the service's own range: see "Adding a service" in docs/internals/architecture.md.
     RpcMethod rpc_method = 0;
     /// No group is created below this level. A new service adds one, since older versions lack its section.
     FeatureLevel level = group_set_feature_level;

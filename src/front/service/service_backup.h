@@ -1,4 +1,4 @@
-// How a service is saved by `asterism backup`, and restored (docs/design/backups.md).
+// How a service is saved by `asterism backup`, and restored (docs/internals/backups.md).
 #pragma once
 
 #include <functional>

@@ -18,7 +18,7 @@ inline std::string server_path(const ServiceSettings& settings) {
 }
 
 inline std::string missing_server(const ServiceSettings& settings) {
-  return server_path(settings) + " is missing: install postgresql-15 as docs/databases.md says";
+  return server_path(settings) + " is missing: install postgresql-15 as docs/services/databases/README.md says";
 }
 
 }  // namespace asterism::databases

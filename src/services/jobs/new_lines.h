@@ -1,4 +1,4 @@
-// Finds what a step of a schedule has not read of its files. See docs/design/schedules.md.
+// Finds what a step of a schedule has not read of its files. See docs/internals/schedules.md.
 #pragma once
 
 #include "front/service/neighbours.h"

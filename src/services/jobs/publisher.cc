@@ -193,7 +193,7 @@ class Publisher {
     co_return Status();
   }
 
-  // A schedule's result of all input (docs/design/schedules.md).
+  // A schedule's result of all input (docs/internals/schedules.md).
 
   struct Deletion {
     std::string text;                // empty if the output has no cell of its own

@@ -1,4 +1,4 @@
-// Adds schedules, and on the leader of the table of jobs starts their steps. See docs/design/schedules.md.
+// Adds schedules, and on the leader of the table of jobs starts their steps. See docs/internals/schedules.md.
 #pragma once
 
 #include "services/jobs/planner.h"

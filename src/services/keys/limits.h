@@ -1,4 +1,4 @@
-// The limits of Redis's data (docs/keys.md). Replicas must agree on them: a change needs a feature level.
+// The limits of Redis's data (docs/services/keys/README.md). Replicas must agree: a change needs a feature level.
 #pragma once
 
 #include <cstddef>

@@ -36,7 +36,7 @@ struct ScaleResult {
   Duration join_time{0}, notice_time{0}, removal_time{0};
 };
 
-/// Tables and one topic are in use. A thousand nodes take gigabytes and minutes: see docs/scale.md.
+/// Tables and one topic are in use. A thousand nodes take gigabytes and minutes: see docs/internals/scale.md.
 ScaleResult run_scale(const ScaleOptions& options);
 
 }  // namespace asterism::simulation

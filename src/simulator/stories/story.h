@@ -62,7 +62,7 @@ std::span<const StoryEntry> all_stories();
 /// Null where there is none.
 const StoryEntry* find_story(std::string_view name);
 
-/// One line each, in the formats of docs/stories.md.
+/// One line each, in the formats of docs/learn/stories.md.
 std::string stories_as_json();
 std::string story_as_json(std::string_view name, uint64_t seed, const Story& story);
 

@@ -1,4 +1,4 @@
-"""Asterism's program, and clusters of it for tests: see docs/installing.md."""
+"""Asterism's program, and clusters of it for tests: see docs/start/install.md."""
 
 import json
 import os

@@ -1,4 +1,4 @@
-// Runs the objects of one group while this node leads that group. See docs/design/objects.md for the lease.
+// Runs the objects of one group while this node leads that group. See docs/internals/objects.md for the lease.
 #pragma once
 
 #include "services/applications/objects/host.h"

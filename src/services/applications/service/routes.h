@@ -1,4 +1,4 @@
-// The HTTP routes of applications, for the command and the console: docs/applications.md lists them.
+// The HTTP routes of applications, for the command and the console: docs/services/applications/README.md lists them.
 #pragma once
 
 #include "front/service/json_router.h"

@@ -104,7 +104,7 @@ mv "$PGDATA/settings" "$PGDATA/postgresql.auto.conf"
 )sh";
 
 /// The server always ends by SIGKILL, so its System V memory is marked for removal as soon as the pid file names it.
-/// docs/design/databases.md gives the reasons for the settings.
+/// docs/internals/databases.md gives the reasons for the settings.
 inline constexpr const char* serve = R"sh(
 flock 9
 chmod 500 "$PGDATA/pg_tblspc" # CREATE TABLESPACE must fail: no other server could replay it

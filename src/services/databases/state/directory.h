@@ -1,5 +1,5 @@
 // The replicated directory: the instances, where each database's name leads, and the change in progress. Pure.
-// See docs/design/databases.md.
+// See docs/internals/databases.md.
 #pragma once
 
 #include <optional>

@@ -1,4 +1,4 @@
-// Decides when an answer of the primary may go to its client. Pure. See docs/design/databases.md.
+// Decides when an answer of the primary may go to its client. Pure. See docs/internals/databases.md.
 #pragma once
 
 #include <algorithm>

@@ -1,5 +1,5 @@
 // The replicated state of an instance: its primary, base backups, WAL and settings. Pure.
-// See docs/design/databases.md.
+// See docs/internals/databases.md.
 #pragma once
 
 #include "engine/base/time.h"

@@ -1,4 +1,4 @@
-// The schedules in the table of jobs: what each has read, and which of its steps is next. See docs/design/schedules.md.
+// The schedules in the table of jobs: what each has read, and which step is next. See docs/internals/schedules.md.
 #pragma once
 
 #include "engine/base/defects.h"

@@ -1,4 +1,4 @@
-// Calls whose requests or replies exceed an entry of the log (docs/design/keys.md#large-values).
+// Calls whose requests or replies exceed an entry of the log (docs/internals/keys.md#large-values).
 #pragma once
 
 #include "services/keys/redis/groups.h"

@@ -1,4 +1,4 @@
-// The limits of the ZooKeeper face. docs/zookeeper.md says what happens beyond each.
+// The limits of the ZooKeeper face. docs/services/keys/zookeeper.md says what happens beyond each.
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,4 @@
-// Where the tree lies in its map: format 1 of docs/design/zookeeper.md.
+// Where the tree lies in its map: format 1 of docs/internals/zookeeper.md.
 #pragma once
 
 #include "engine/storage/ordered_map.h"

@@ -1,4 +1,4 @@
-// Coordinates the transactions of producers (docs/design/transactions.md).
+// Coordinates the transactions of producers (docs/internals/transactions.md).
 #pragma once
 
 #include <set>

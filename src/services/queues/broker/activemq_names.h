@@ -1,4 +1,4 @@
-// The forms of names that ActiveMQ and Artemis give a meaning (docs/activemq.md#names). Pure.
+// The forms of names that ActiveMQ and Artemis give a meaning (docs/services/queues/activemq.md#names). Pure.
 #pragma once
 
 #include <optional>

@@ -1,4 +1,4 @@
-// Commits a client's transaction in all of its groups or in none. See docs/design/queues.md#transactions.
+// Commits a client's transaction in all of its groups or in none. See docs/internals/queues.md#transactions.
 #pragma once
 
 #include <span>

@@ -20,7 +20,7 @@ struct Destination {
 
   bool is_queue() const { return exchange.empty(); }
   bool is_same(const Destination& other) const { return exchange == other.exchange && key == other.key; }
-  /// See docs/jms.md#addresses. Errors: invalid_argument.
+  /// See docs/services/queues/jms.md#addresses. Errors: invalid_argument.
   static Result<Destination> parse(BytesView address, Kind kind);
   /// One that parse() takes.
   Bytes address() const;

@@ -1,4 +1,4 @@
-// Moves large bodies between a node and the groups, piece by piece. See docs/design/queues.md#large-messages.
+// Moves large bodies between a node and the groups, piece by piece. See docs/internals/queues.md#large-messages.
 #pragma once
 
 #include "services/queues/broker/broker.h"

@@ -1,4 +1,4 @@
-// `queue import URL` and `queue export URL`: docs/queues-moving.md.
+// `queue import URL` and `queue export URL`: docs/services/queues/moving.md.
 #pragma once
 
 #include "engine/base/result.h"

@@ -7,7 +7,7 @@
 
 namespace asterism::queues::openwire {
 
-/// The address that other protocols have for the destination (docs/jms.md#addresses).
+/// The address that other protocols have for the destination (docs/services/queues/jms.md#addresses).
 Bytes address_of(const JmsDestination& destination);
 /// Null if a client could not read the name.
 JmsDestination destination_at(BytesView address);

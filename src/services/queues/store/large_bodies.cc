@@ -1,4 +1,4 @@
-// Bodies that do not fit into a command. See docs/design/queues.md#large-messages.
+// Bodies that do not fit into a command. See docs/internals/queues.md#large-messages.
 #include "engine/base/hash.h"
 #include "services/queues/limits.h"
 #include "services/queues/store/queues.h"

@@ -1,5 +1,5 @@
 // The state machine of one group of queues: commands and time in, records and effects out. Pure.
-// See docs/design/queues.md. The class names the file of each of its parts.
+// See docs/internals/queues.md. The class names the file of each of its parts.
 #pragma once
 
 #include "engine/base/defects.h"

@@ -1,4 +1,4 @@
-// A group's side of the two-phase commit of docs/design/queues.md#transactions.
+// A group's side of the two-phase commit of docs/internals/queues.md#transactions.
 #include "services/queues/defects.h"
 #include "services/queues/limits.h"
 #include "services/queues/routing/topology.h"

@@ -1,4 +1,4 @@
-// Makes the topics that views write agree with those views in a backup. See docs/design/backups.md.
+// Makes the topics that views write agree with those views in a backup. See docs/internals/backups.md.
 #pragma once
 
 #include "front/service/service_backup.h"

@@ -1,4 +1,4 @@
-// Follows one source of another service for the views of a flow (docs/design/feeds.md).
+// Follows one source of another service for the views of a flow (docs/internals/feeds.md).
 #pragma once
 
 #include "engine/base/retry.h"

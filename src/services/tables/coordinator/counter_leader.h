@@ -1,4 +1,4 @@
-// A replica's part in counters (docs/design/counters.md). A counter is the sum of cells, one for each replica that has
+// Counters on a replica (docs/internals/counters.md). A counter is the sum of cells, one for each replica that has
 // taken increments for it. Only that replica writes the cell, so replicas merge counters like any other row.
 #pragma once
 

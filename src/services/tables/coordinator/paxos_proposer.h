@@ -1,4 +1,4 @@
-// A coordinator's part in Paxos: conditional writes and serial reads (docs/design/paxos.md).
+// A coordinator's part in Paxos: conditional writes and serial reads (docs/internals/paxos.md).
 #pragma once
 
 #include "services/tables/replica/paxos_acceptor.h"

@@ -30,7 +30,7 @@ struct PurgerOptions {
 /// cluster how old the oldest write is that still waits there. What was deleted or expired before the comparison began
 /// and before that write, by the table's grace, is on every replica, and nothing older can arrive. Only the
 /// shard's present and former replicas must answer. It tells the
-/// replicas after PurgerOptions::delay; each of them forgets in its own time (docs/design/replication.md).
+/// replicas after PurgerOptions::delay; each of them forgets in its own time (docs/internals/replication.md).
 class Purger {
  public:
   Purger(PurgerOptions options, Member& member, const Schema& schema, ReplicaService& service, Replica& replica,

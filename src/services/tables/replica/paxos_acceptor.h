@@ -1,4 +1,4 @@
-// A replica's part in Paxos: promises, votes, and the queue of contenders (docs/design/paxos.md).
+// A replica's part in Paxos: promises, votes, and the queue of contenders (docs/internals/paxos.md).
 #pragma once
 
 #include <list>

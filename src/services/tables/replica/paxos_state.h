@@ -1,4 +1,4 @@
-// What an acceptor of Paxos stores for one partition (docs/design/paxos.md).
+// What an acceptor of Paxos stores for one partition (docs/internals/paxos.md).
 #pragma once
 
 #include <optional>

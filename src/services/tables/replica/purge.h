@@ -1,5 +1,5 @@
 // What replicas may forget of rows and partitions, once that is safe: tombstones, and cells that have expired. When it
-// is safe, Purger finds out (docs/design/replication.md).
+// is safe, Purger finds out (docs/internals/replication.md).
 #pragma once
 
 #include <map>

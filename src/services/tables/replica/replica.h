@@ -29,7 +29,7 @@ inline constexpr uint32_t hints_table = 1, batches_table = 2, facts_table = 3;
 
 /// How a store of tables merges versions of what lies under one key.
 MergeFunction merge_function();
-/// Each row of this size or more has a blob file of its own (docs/design/store.md).
+/// Each row of this size or more has a blob file of its own (docs/internals/store.md).
 inline constexpr size_t blob_row_bytes = 2 << 20;
 
 struct ReplicaOptions {

@@ -1,4 +1,4 @@
-// The row that a view has for a row of its base table (docs/design/views.md).
+// The row that a view has for a row of its base table (docs/internals/views.md).
 #pragma once
 
 #include "services/tables/replica/read_result.h"
