@@ -60,6 +60,7 @@ void add_commands(CLI::App& app, Chosen& chosen) {
   add_version(app, chosen);
   add_completion(app, chosen);
   add_man(app, chosen);
+  add_reference(app, chosen);
   add_worker(app, chosen);
   finish_server_options(app, chosen);
 }

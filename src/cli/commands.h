@@ -14,6 +14,7 @@ void add_version(CLI::App& app, Chosen& chosen);
 void add_completion(CLI::App& app, Chosen& chosen);
 void add_worker(CLI::App& app, Chosen& chosen);
 void add_man(CLI::App& app, Chosen& chosen);
+void add_reference(CLI::App& app, Chosen& chosen);
 void add_help(CLI::App& app, Chosen& chosen);
 
 /// All commands of the program.

@@ -53,14 +53,13 @@ void add_settings(CLI::App& app, Chosen& chosen) {
   add_data_option(*settings, options->data);
   settings->add_flag("--json", options->json, "Print one line of JSON");
   settings->footer(
-      "balancer: on, or off where nodes shall keep their tokens until asterism rebalance gives them others.\n"
-      "clock_tolerance_seconds: a node whose clock differs from the majority's by more uses their time (30).\n"
-      "move_mib_per_second: of rows, in MiB, that each node fetches and sends at most to catch up with the shards "
-      "that\n"
-      "move to it (64). It holds at once, also for a change that is under way.\n"
-      "names_in_metrics: on where metrics may name queues and consumer groups although clients must log in (off).\n"
-      "step_aside: on, or off where a node with a sick disk or a broken link shall only be reported.\n"
-      "strict_access: on where roles shall need a grant for the files of others, for / and for wallets (off).");
+      "balancer: on or off. Whether nodes get other tokens automatically, or only by asterism rebalance (on).\n"
+      "clock_tolerance_seconds: 1 to 86400. A node whose clock is further off uses the majority's time (30).\n"
+      "move_mib_per_second: 1 to 1000000. The most MiB of rows that a node fetches and sends for moving shards. "
+      "It also applies to a change in progress (64).\n"
+      "names_in_metrics: on or off. Whether metrics name queues and consumer groups where clients must log in (off).\n"
+      "step_aside: on or off. Whether a sick node hands over its work, or is only reported (on).\n"
+      "strict_access: on or off. Whether roles need a grant for the files of others, for / and for wallets (off).");
   when_chosen(*settings, chosen, [options] { return run_settings(*options); });
 }
 
