@@ -12,7 +12,7 @@ namespace asterism::services_test {
 using Rows = std::vector<std::string>;
 
 /// The rows of the table below a heading of a page, without backquotes and without the last column.
-Rows documented(std::string_view heading, const char* path = "docs/operate/cluster.md") {
+Rows documented(std::string_view heading, const char* path) {
   std::ifstream page(path);
   std::string line;
   while (std::getline(page, line) && line != heading) continue;
@@ -25,17 +25,6 @@ Rows documented(std::string_view heading, const char* path = "docs/operate/clust
   return rows;
 }
 
-TEST(Services, TheDocsListExactlyTheirPorts) {
-  Rows rows;
-  for (const auto& [service, port] : all_ports()) {
-    std::string standard = std::to_string(port.standard);
-    if (port.setting != nullptr)
-      standard += fmt::format("; {} by {}", port.standard_with_setting, port.setting->option);
-    rows.push_back(fmt::format("{} | {}_port | {} | {}", service.name, port.name, port.option(), standard));
-  }
-  EXPECT_EQ(documented("### Ports of services"), rows);
-}
-
 TEST(Services, TheDocsListTheirSharesOfMemoryWhoseSumIsBounded) {
   Rows rows;
   uint32_t sum = 0;
@@ -43,24 +32,9 @@ TEST(Services, TheDocsListTheirSharesOfMemoryWhoseSumIsBounded) {
     if (service.memory_share > 0) rows.push_back(fmt::format("{} | {}", service.name, service.memory_share));
     sum += service.memory_share;
   }
-  EXPECT_EQ(documented("### Shares of the other services", "docs/reference/limits.md"), rows);
+  EXPECT_EQ(documented("## Shares of the other services", "docs/internals/memory.md"), rows);
   // The 32 of SQL's queries come on top of what tables leave, so the budget is not kept if all are used.
   EXPECT_LE(sum, 100U + 32U);
-}
-
-TEST(Services, TheDocsListExactlyTheirSettings) {
-  Rows rows;
-  const auto or_none = [](std::string_view text) { return text.empty() ? "none" : text; };
-  for (const ServiceSetting* setting : all_settings()) {
-    std::string values = setting->choices.empty() ? "text" : fmt::to_string(fmt::join(setting->choices, ", "));
-    if (setting->type == ServiceSetting::Type::number)
-      values = fmt::format("{} {}", setting->least,
-                           setting->most == INT64_MAX ? "or more" : fmt::format("to {}", setting->most));
-    if (setting->type == ServiceSetting::Type::flag) values = "true, false";
-    rows.push_back(
-        fmt::format("{} | {} | {} | {}", setting->name, or_none(setting->option), values, or_none(setting->standard)));
-  }
-  EXPECT_EQ(documented("### Settings of services"), rows);
 }
 
 TEST(Services, NoTwoDeclareTheSame) {

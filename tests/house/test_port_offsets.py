@@ -10,12 +10,11 @@ from cluster import OTHER_PORT_OFFSET, PORT_OFFSET, PORT_OFFSETS
 OF_TESTS = {5000, 6378, 6890, 6891, 6899, 7100, 9043, 9093, 9192, 9193, 16613, 18303, 18332, 18333}
 OF_TESTS |= set(range(18500, 18520))  # of second and third cores
 OF_TESTS |= {8080, 8082, 8083, 8085, 8087, 8090, 8091}  # of applications
-HTTP, RPC = 7070, 7000
 
 
 def standard_ports():
-    table = (pathlib.Path(__file__).parents[2] / "docs/operate/cluster.md").read_text()
-    return {HTTP, RPC, *map(int, re.findall(r"-port` \| ([1-9]\d+) \|", table))}
+    table = (pathlib.Path(__file__).parents[2] / "docs/reference/ports.md").read_text().split("## Further cores")[0]
+    return set(map(int, re.findall(r"^\| (\d+) \|", table, re.M)))
 
 
 def shared_ports(offsets):
