@@ -1,4 +1,4 @@
-# One node with PostgreSQL. The first stage builds the Debian package from the checkout. See docs/operate/cluster.md.
+# One node with PostgreSQL. The first stage builds the Debian package from the checkout. See docs/operate/containers.md.
 FROM debian:12 AS build
 COPY . /source/
 WORKDIR /source

@@ -54,7 +54,7 @@ def test_clients_find_every_service_and_a_stopped_node_is_left_out(data):
     printed = variables("--data", data)
     assert variables("--server", f"127.0.0.1:{first['http']}") == printed
     assert dict(line.split("=", 1) for line in command("env", "--dotenv", "--data", data).stdout.splitlines()) == printed
-    page = (ROOT / "docs/start/install.md").read_text()
+    page = (ROOT / "docs/start/application.md").read_text()
     assert [name for name in printed if f"`{name}`" not in page] == []
 
     assert command("node", "stop", "n1", "--data", data).returncode == 0

@@ -1,4 +1,4 @@
-"""A cluster of three machines with TLS and logins, set up as docs/operate/cluster.md says, and a laptop that holds no node."""
+"""Three machines with TLS and logins, set up as docs/operate/several-machines.md says, and a laptop that holds no node."""
 
 import json
 import re

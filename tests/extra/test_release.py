@@ -128,7 +128,7 @@ def test_the_wheel_passes_the_tour_for_root(root, wheel):
 
 
 def test_the_fixture_passes_its_example(root, wheel):
-    (example,) = re.findall(r"^```python\n(.*?)^```", (ROOT / "docs/start/install.md").read_text(), re.M | re.S)
+    (example,) = re.findall(r"^```python\n(.*?)^```", (ROOT / "docs/start/tests.md").read_text(), re.M | re.S)
     (root / "srv/test_example.py").write_text(example + MORE_TESTS)
     with standard_ports():
         done = subprocess.run(inside(root, "/opt/venv/bin/python", "-m", "pytest", "--strict-markers", "/srv/test_example.py"),

@@ -1,4 +1,4 @@
-"""The emergencies of docs/operate/cluster.md#emergencies on real processes, with data in every service and under load."""
+"""The emergencies of docs/operate/emergencies.md on real processes, with data in every service and under load."""
 
 import concurrent.futures
 import contextlib

@@ -1,4 +1,4 @@
-"""`asterism rescue` on real processes (docs/operate/cluster.md#rescue)."""
+"""`asterism rescue` on real processes (docs/operate/disaster.md#rescue)."""
 
 import contextlib
 import json

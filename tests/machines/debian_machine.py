@@ -1,4 +1,4 @@
-"""Machines on which the Debian package can be installed, and the commands of docs/operate/cluster.md to run there."""
+"""Machines on which the Debian package can be installed, and the commands of docs/operate to run there."""
 
 import json
 import pathlib
@@ -35,8 +35,9 @@ exec cat
 
 
 def documented(comment):
-    """The command of docs/operate/cluster.md whose comment is this."""
-    line, = re.findall(rf"^(\S.*?) +# {re.escape(comment)}$", (ROOT / "docs/operate/cluster.md").read_text(), re.M)
+    """The command of docs/operate whose comment is this."""
+    pages = "".join(page.read_text() for page in (ROOT / "docs/operate").glob("*.md"))
+    line, = re.findall(rf"^(\S.*?) +# {re.escape(comment)}$", pages, re.M)
     return line
 
 

@@ -1,4 +1,4 @@
-"""Clusters that are set up from the Debian package by the commands of docs/operate/cluster.md."""
+"""Clusters that are set up from the Debian package by the commands of docs/operate/several-machines.md."""
 
 import json
 import os

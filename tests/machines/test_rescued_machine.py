@@ -1,4 +1,4 @@
-"""A rescue on machines with TLS and logins, whose old majority was only out of reach (docs/operate/cluster.md#rescue)."""
+"""A rescue on machines with TLS and logins, whose old majority was only out of reach (docs/operate/disaster.md#rescue)."""
 
 import json
 import shutil

@@ -1,4 +1,4 @@
-"""Two machines that have only the program, set up by the commands of docs/operate/cluster.md."""
+"""Two machines that have only the program, set up by the commands of docs/operate/several-machines.md."""
 
 import json
 import shutil

@@ -1,4 +1,4 @@
-"""Asterism's program, and clusters of it for tests: see docs/start/install.md."""
+"""Asterism's program, and clusters of it for tests: see docs/start/tests.md."""
 
 import json
 import os
