@@ -145,6 +145,20 @@ def test_broken_link(plant):
                                         "a.md: d.md leads nowhere"]
 
 
+def test_page_that_the_index_does_not_reach(plant):
+    tree = plant({"docs/README.md": "[a](start/a.md#part) [out](../README.md) `[c](c.md)`", "docs/start/a.md": "[b](../b.md)",
+                  "docs/b.md": "[back](README.md)", "README.md": "[c](docs/c.md)", "docs/c.md": "[d](d.md)",
+                  "docs/d.md": "[c](c.md)"})
+    assert [line.split(":")[0] for line in rules.unreached_pages(tree)] == ["docs/c.md", "docs/d.md"]
+
+
+def test_long_page(plant):
+    most = "word " * 3000
+    tree = plant({"docs/a.md": most, "docs/b.md": most + "more", "docs/internals/c.md": most + "more",
+                  "docs/d.md": most + rules.GENERATED_MARK})
+    assert rules.long_pages(tree) == ["docs/b.md: 3001 words, and 3000 is the most"]
+
+
 def test_dead_citation(plant):
     text = "// (docs/a.md), docs/a.md#part, b.md, docs/gone/7, c.md, docs/a.md#none, glob(\"*.md\")\n"
     tree = plant({"src/engine/base/a.h": text, "src/engine/base/b.md": "", "docs/a.md": "# Part\n"})
