@@ -113,7 +113,8 @@ def test_every_command_of_the_manual_is_one(clone):
     assert {"up", "cql", "import", "export", "status", "verify", "node add", "user add", "logs"} <= commands
     # What a reader would type has to be found by the shell.
     assert not re.search(r"^\$ asterism ", text, re.M)
-    for command in sorted(commands - {"test"}):
+    # The script ./asterism has these two itself.
+    for command in sorted(commands - {"test", "release"}):
         assert "Usage:" in run(clone, *command.split(), "--help"), command
 
 
