@@ -24,7 +24,9 @@ endfunction()
 
 # With the unit tests: for each service simulated runs, a real client and a kill. They need only
 # cmake/debian-packages-test.txt and the target quick_tests.
-quick_test("${all_services}" house 120 house tests/house --ignore tests/house/test_tidy.py)
+quick_test("${all_services}" house 120 house tests/house --ignore tests/house/test_tidy.py
+           --ignore tests/house/test_reference.py)
+quick_test("${all_services}" house.reference 60 house tests/house/test_reference.py)
 quick_test(tables sim.services 300 sim tests/sim/test_services.py)
 quick_test(tables conformance.statements 60 conformance tests/conformance/test_statements.py
            tests/conformance/test_types.py tests/conformance/test_cluster.py)
@@ -520,6 +522,10 @@ foreach(file IN LISTS whole_systems)
   set_tests_properties(${name} PROPERTIES TIMEOUT 3600 LABELS extra RESOURCE_LOCK cluster SKIP_REGULAR_EXPRESSION "[0-9] skipped"
     ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism;ASTERISM_BUILD=${CMAKE_BINARY_DIR};PYTHONDONTWRITEBYTECODE=1")
 endforeach()
+add_test(NAME extra.site CONFIGURATIONS extra
+         COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider tests/extra/test_site.py
+         WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+set_tests_properties(extra.site PROPERTIES TIMEOUT 600 LABELS extra)
 add_test(NAME extra.newcomer CONFIGURATIONS extra
          COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider tests/extra/test_newcomer.py
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
