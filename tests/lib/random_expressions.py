@@ -1,5 +1,6 @@
 """Random JSON, operators, functions and parts of collections from a seed, on a table with a column of each type. Some
-arguments have the wrong type or value on purpose. The differences that docs/services/tables/README.md lists are left out."""
+arguments have the wrong type or value on purpose. The differences that docs/services/tables/differences.md
+and docs/internals/tables.md list are left out."""
 
 import json
 import re

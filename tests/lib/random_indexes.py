@@ -1,5 +1,6 @@
 """Random CQL about indexes, from a seed. Table t has its indexes from the start, because Cassandra refuses queries during a
-build; those of table spare come and go. The differences that docs/services/tables/indexes.md lists are left out."""
+build; those of table spare come and go. The differences that docs/services/tables/differences.md
+and docs/internals/tables.md list are left out."""
 
 import random
 

@@ -1,5 +1,5 @@
 """Random CQL about user-defined types, from a seed: the types change while rows are written and read. The differences
-that docs/services/tables/README.md lists are left out."""
+that docs/services/tables/differences.md and docs/internals/tables.md list are left out."""
 
 import itertools
 import random

@@ -1,5 +1,5 @@
 """Random CQL about vectors, from a seed. Debian's driver does not know the type, so it gives their bytes, and the names of
-their classes. The differences that docs/services/tables/README.md lists are left out."""
+their classes. The differences that docs/services/tables/differences.md and docs/internals/tables.md list are left out."""
 
 import itertools
 import random
