@@ -38,7 +38,7 @@ def kafka(tmp_path_factory):
 
 
 def mirror_properties(servers, source, target, topic):
-    """Those of the manual (docs/services/log/README.md), with short intervals."""
+    """Those of the manual (docs/services/log/moving.md), with short intervals."""
     return {
         "clusters": "kafka,asterism", **{f"{name}.bootstrap.servers": each for name, each in servers.items()},
         f"{source}->{target}.enabled": "true", "topics": topic,

@@ -251,7 +251,7 @@ def test_fifty_million_records_of_a_million_keys(tmp_path):
         run(cluster, "verify")
         run(cluster, "restore", tmp_path / "saved", "--replace")
         assert state_of(read_all(cluster, "large")) == writer.state
-        # Last, since the rest holds although it does not: see docs/services/log/README.md#compaction.
+        # Last, since the rest holds although it does not: see docs/services/log/topics.md#compaction.
         assert max(sizes) <= 3 * live_bytes
 
 
