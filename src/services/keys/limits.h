@@ -1,4 +1,4 @@
-// The limits of Redis's data (docs/services/keys/README.md). Replicas must agree: a change needs a feature level.
+// The limits of Redis's data (docs/services/keys/limits.md). Replicas must agree: a change needs a feature level.
 #pragma once
 
 #include <cstddef>

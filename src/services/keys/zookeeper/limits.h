@@ -1,4 +1,4 @@
-// The limits of the ZooKeeper face. docs/services/keys/zookeeper.md says what happens beyond each.
+// The limits of the ZooKeeper face. See docs/services/keys/zookeeper.md and docs/internals/zookeeper.md.
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,4 @@
-// The routes by which the console and the commands browse and import znodes (docs/services/keys/zookeeper.md).
+// The routes by which the console and the commands browse and import znodes (docs/internals/zookeeper.md#routes).
 //
 // POST /keys/znodes/import is for superusers. {} answers {"empty"}, and {"clear": true} deletes all znodes first. An
 // upload (../upload.h) of a Command.Restore adds its znodes together; sending it again changes nothing.
