@@ -1,4 +1,4 @@
-// The limits of queues (docs/services/queues/README.md#limits), and the constants that their parts share.
+// The limits of queues (docs/services/queues/limits.md), and the constants that their parts share.
 #pragma once
 
 #include <cstddef>

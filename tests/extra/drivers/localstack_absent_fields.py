@@ -1,4 +1,5 @@
-"""A plugin of pytest for LocalStack's tests: answers are compared without four fields that docs/services/queues/sqs.md names as absent, and
+"""A plugin of pytest for LocalStack's tests: answers are compared without four fields that
+docs/internals/queues-corner-cases.md names as absent, and
 without SqsManagedSseEnabled, which is true at AWS and false here. So the rest of each answer counts."""
 
 import pytest

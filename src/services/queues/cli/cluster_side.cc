@@ -21,7 +21,7 @@ namespace json = boost::json;
 /// For a node that is frozen or cut off.
 constexpr Duration node_greeting_limit = 10s;
 
-/// The defaults of the other broker: docs/services/queues/README.md#poison-messages.
+/// The defaults of the other broker: docs/services/queues/policies.md#poison-messages.
 struct PoisonDefaults {
   std::string_view policy, dead_letter_queue, expiry_queue;
   int64_t delivery_limit;
