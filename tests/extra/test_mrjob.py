@@ -1,4 +1,4 @@
-"""mrjob from PyPI, as docs/services/jobs/README.md runs it. Opt-in, because it needs the network once: it is installed into the build
+"""mrjob from PyPI, as docs/services/jobs/streaming.md runs it. Opt-in, because it needs the network once: it is installed into the build
 folder."""
 
 import os

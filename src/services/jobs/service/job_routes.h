@@ -1,4 +1,4 @@
-// The routes of jobs on the console's port. Each takes a JSON object by POST: see docs/services/jobs/README.md#routes.
+// The routes of jobs on the console's port. Each takes a JSON object by POST: see docs/services/jobs/running.md#routes.
 #pragma once
 
 #include "front/service/json_router.h"
