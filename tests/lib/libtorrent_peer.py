@@ -31,7 +31,7 @@ while time.monotonic() < end:
         # A torrent is finished before its last pieces are in the file.
         if alert.what() == "torrent_finished":
             handle.flush_cache()
-        # A race in libtorrent: see "What is supported" in docs/services/swarms/README.md. Tests still compare the fetched bytes.
+        # A race in libtorrent: see "What is supported" in docs/services/swarms/limits.md. Tests still compare the fetched bytes.
         if alert.what() == "torrent_error" and "v1 and v2 hashes" in alert.message() and not resumed:
             resumed = True
             handle.clear_error()
