@@ -1,4 +1,4 @@
-// Avro's values as JSON, from which rows are read, and back. docs/services/streams/formats.md has each type's form.
+// Avro's values as JSON, from which rows are read, and back. docs/services/streams/formats.md names the SQL types.
 #pragma once
 
 #include "services/streams/records/avro_types.h"

@@ -1,4 +1,4 @@
-// Rows as JSON objects, with a member for each column. docs/services/streams/sql.md says which values fit which types.
+// Rows as JSON objects, with a member for each column. docs/services/streams/formats.md says which values fit.
 #pragma once
 
 #include <memory>
