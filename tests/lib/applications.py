@@ -14,7 +14,8 @@ def tours(page):
     return dict(re.findall(r"```lua\n-- (?:examples/)?(\w+)\.lua\n(.*?)```", (ROOT / page).read_text(), re.S))
 
 
-TOURS, OBJECT_TOURS = tours("docs/services/applications/README.md"), tours("docs/services/applications/objects.md")
+TOURS = tours("docs/services/applications/README.md") | tours("docs/services/applications/examples.md")
+OBJECT_TOURS = tours("docs/services/applications/objects.md")
 
 
 def app(cluster, *arguments):

@@ -1,4 +1,4 @@
-// The HTTP routes of applications, for the command and the console: docs/services/applications/README.md lists them.
+// The HTTP routes of applications, for the command and the console: see docs/services/applications/deploying.md.
 #pragma once
 
 #include "front/service/json_router.h"
