@@ -13,7 +13,8 @@ import requests
 
 from cluster import ASTERISM, OTHER_PORT_OFFSET, Cluster, command, wait_until
 
-DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs/services/content/README.md"
+DOCS = [pathlib.Path(__file__).resolve().parents[2] / page
+        for page in ["docs/services/content/README.md", "docs/services/content/pins.md"]]
 
 
 def must(cluster, *arguments):
@@ -36,7 +37,7 @@ def served(cluster, path, node=0):
 
 
 def test_the_examples_of_the_docs(cluster, tmp_path):
-    script = "".join(re.findall(r"```sh\n(.*?)```", DOCS.read_text(), re.S)[:2])
+    script = "".join(re.search(r"```sh\n(.*?)```", page.read_text(), re.S)[1] for page in DOCS)
     script = script.replace("./asterism up --detach\n", "").replace("8180", str(cluster.nodes[2]["ipfs_gateway"]))
     (tmp_path / "asterism").symlink_to(ASTERISM)
     (tmp_path / "asterism-data").symlink_to(cluster.data)
