@@ -527,7 +527,8 @@ class SpecParser {
     }
     for (const Text own : hadoop_prefixes)
       if (name.starts_with(own))
-        return fail(ErrorCode::unsupported, "the property {} is not supported: see docs/services/jobs/README.md", name);
+        return fail(ErrorCode::unsupported, "the property {} is not supported: see docs/services/jobs/streaming.md",
+                    name);
     return {};
   }
 
