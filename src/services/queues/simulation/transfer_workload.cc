@@ -12,13 +12,14 @@ namespace {
 
 /// A transfer takes an order, and sends it to "debits" and to "credits", which is often full. A clerk moves credits to
 /// "booked". In the end each order is either still in "orders", or once in "debits" and once in "credits" or "booked".
+/// Below atomic_commits_feature_level a transfer that fails may leave either message, which the clerk then books.
 class TransferWorkload final : public simulation::Workload {
  public:
-  TransferWorkload(simulation::ClientView& cluster, simulation::Verdict& verdict, Random& plan)
-      : Workload(cluster, verdict, 57), suffix_(plan.below(1000)), credits_max_(plan.between(1, 6)) {}
+  TransferWorkload(simulation::ClientView& cluster, simulation::Verdict& verdict, TransferPlan plan)
+      : Workload(cluster, verdict, 57), plan_(plan) {}
 
   std::string describe() const override {
-    return fmt::format("transfers between queues in transactions, with room for {}", credits_max_);
+    return fmt::format("transfers between queues in transactions, with room for {}", plan_.length_max);
   }
 
   Task<void> set_up() override {
@@ -30,8 +31,9 @@ class TransferWorkload final : public simulation::Workload {
   void start() override {
     add_client(0, repeat([this] { return order_some(); }));
     for (size_t client = 0; client < 3; ++client)
-      add_client(client, repeat([this, client] { return move_some(client, "orders", {"debits", "credits"}); }));
-    add_client(1, repeat([this] { return move_some(1, "credits", {"booked"}); }));
+      add_client(client,
+                 repeat([this, client] { return move_some(client, "orders", {"debits", "credits"}, transferred_); }));
+    add_client(1, repeat([this] { return move_some(1, "credits", {"booked"}, booked_); }));
   }
 
   /// Messages that dead nodes and earlier attempts held need some seconds to return.
@@ -49,8 +51,7 @@ class TransferWorkload final : public simulation::Workload {
   static constexpr size_t attempts_max = 20;
   static constexpr BytesView queue_words[] = {"orders", "debits", "credits", "booked"};
 
-  /// The suffix varies which queues share a group, and which group coordinates.
-  Bytes named(BytesView word) const { return fmt::format("{}{}", word, suffix_); }
+  Bytes named(BytesView word) const { return fmt::format("{}{}", word, plan_.suffix); }
 
   Task<void> repeat(std::function<Task<Status>()> session) {
     while (goes_on()) {
@@ -67,10 +68,10 @@ class TransferWorkload final : public simulation::Workload {
   Task<Status> declare_all() {
     CO_TRY(const auto client, co_await open(0));
     FieldTable limit;
-    limit.set("x-max-length", Field::of_integer(credits_max_));
+    limit.set("x-max-length", Field::of_integer(plan_.length_max));
     limit.set("x-overflow", Field::of_text("reject-publish"));
     for (const BytesView word : queue_words) {
-      const Bytes queue = named(word), arguments = word == "credits" ? limit.encode() : Bytes();
+      const Bytes queue = named(word), arguments = word == plan_.limited_queue ? limit.encode() : Bytes();
       CO_TRY_STATUS(co_await client->call({.id = queue_declare, .queue = queue, .table = arguments, .durable = true}));
     }
     co_return Status();
@@ -90,7 +91,8 @@ class TransferWorkload final : public simulation::Workload {
     co_return Status();
   }
 
-  Task<Status> move_some(size_t client_number, BytesView from, std::vector<BytesView> targets) {
+  Task<Status> move_some(size_t client_number, BytesView from, std::vector<BytesView> targets,
+                         std::set<Bytes>& committed) {
     CO_TRY(const auto client, co_await open(client_number));
     CO_TRY_STATUS(co_await client->call({.id = tx_select}));
     CO_TRY_STATUS(co_await client->call({.id = basic_qos, .prefetch_count = 2}));
@@ -102,7 +104,7 @@ class TransferWorkload final : public simulation::Workload {
         client->publish({.id = basic_publish, .routing_key = named(target)}, order.body);
       client->send({.id = basic_ack, .delivery_tag = order.method().delivery_tag});
       CO_TRY_STATUS(co_await client->call({.id = tx_commit}));
-      transferred_.insert(order.body);
+      committed.insert(order.body);
       ++operations_;
     }
     co_return Status();
@@ -132,7 +134,9 @@ class TransferWorkload final : public simulation::Workload {
       const Bytes order = std::to_string(number);
       const size_t open = found["orders"].count(order), debits = found["debits"].count(order);
       const size_t credits = found["credits"].count(order) + found["booked"].count(order);
-      const bool is_lost = open + debits < confirmed_.count(order) || debits < transferred_.count(order);
+      const bool is_lost = open + debits < confirmed_.count(order) ||
+                           std::min(debits, credits) < transferred_.count(order) ||
+                           found["booked"].count(order) < booked_.count(order);
       if (is_lost || (was_atomic && (open + debits > 1 || debits != credits)))
         co_return fail(ErrorCode::corrupt, "the order {} is open {} times, and has {} debits and {} credits", order,
                        open, debits, credits);
@@ -140,17 +144,20 @@ class TransferWorkload final : public simulation::Workload {
     co_return Status();
   }
 
-  const uint64_t suffix_;
-  const int64_t credits_max_;
+  const TransferPlan plan_;
   uint64_t orders_ = 0;
-  std::set<Bytes> confirmed_, transferred_;
+  std::set<Bytes> confirmed_, transferred_, booked_;  // by commits that were answered
 };
 
 }  // namespace
 
+TransferPlan TransferPlan::from(Random& random) {
+  return {.suffix = random.below(1000), .length_max = random.between(1, 6)};
+}
+
 std::unique_ptr<simulation::Workload> make_transfer_workload(simulation::ClientView& cluster,
-                                                             simulation::Verdict& verdict, Random& plan) {
-  return simulation::make_workload<TransferWorkload>(cluster, verdict, plan);
+                                                             simulation::Verdict& verdict, TransferPlan plan) {
+  return std::make_unique<TransferWorkload>(cluster, verdict, plan);
 }
 
 }  // namespace asterism::queues

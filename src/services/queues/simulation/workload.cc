@@ -254,7 +254,7 @@ class QueueWorkload final : public simulation::Workload {
 std::unique_ptr<simulation::Workload> make_queue_workload(simulation::ClientView& cluster, simulation::Verdict& verdict,
                                                           Random& plan) {
   if (plan.chance(0.4)) return aws::make_workload(cluster, verdict, plan);
-  if (plan.chance(0.4)) return make_transfer_workload(cluster, verdict, plan);
+  if (plan.chance(0.4)) return make_transfer_workload(cluster, verdict, TransferPlan::from(plan));
   return simulation::make_workload<QueueWorkload>(cluster, verdict, plan);
 }
 
