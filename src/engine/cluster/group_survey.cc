@@ -42,6 +42,7 @@ const ReplicaState* Survey::find(ShardId group, NodeId node) const {
 GroupSurvey::GroupSurvey(Member& member) : member_(member) {
   member.rpc.handle(rpc_method::group_survey, [this](RpcRequest request) -> Task<Result<Bytes>> {
     if (member_.host.stopped()) co_return fail(ErrorCode::unavailable, "this node's groups are stopped");
+    if (!member_.host.has_group(metadata_shard)) co_return fail(ErrorCode::unavailable, "this node is starting");
     co_return answer(static_cast<Replicas>(ByteReader(request.payload).u8()));
   });
 }
