@@ -50,6 +50,7 @@ quick_test(ledgers ledger.faults 120 ledger tests/ledger/test_chain_faults.py te
 quick_test(files files.clients 120 files tests/filesystem/test_files.py)
 quick_test(files files.faults 150 files tests/filesystem/test_file_faults.py tests/filesystem/test_flushes.py
            tests/filesystem/test_retried_calls.py)
+quick_test(files files.new_disks 90 files tests/filesystem/test_new_disks.py)
 quick_test(files files.s3 90 files tests/filesystem/test_s3.py -m "not long")
 quick_test(jobs jobs.clients 300 jobs tests/jobs/test_jobs.py)
 quick_test(jobs jobs.faults 300 jobs tests/jobs/test_job_faults.py)
@@ -206,6 +207,7 @@ python_test(fault.restarts 120 fault tests/fault/test_restarts.py)
 python_test(fault.damage 240 fault tests/fault/test_damage.py)
 python_test(fault.losses 240 fault tests/fault/test_losses.py)
 python_test(fault.lost_logs 400 fault tests/fault/test_lost_logs.py -m "not long")
+python_test(fault.clearance 400 fault tests/fault/test_clearance.py)
 python_test(fault.wrong_disks 240 fault tests/fault/test_wrong_disks.py)
 python_test(fault.broken_changes 300 fault tests/fault/test_broken_changes.py -m "not long")
 python_test(fault.full_disk 180 fault tests/fault/test_full_disk.py -m "not long")
@@ -541,7 +543,7 @@ add_test(NAME extra.release CONFIGURATIONS extra
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 set_tests_properties(extra.release PROPERTIES TIMEOUT 1800 LABELS extra RESOURCE_LOCK cluster
                      ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism")
-# It builds the releases 957a154 and d1cdf82 once, into ~/.cache. ASTERISM_OLD may name the program of d1cdf82.
+# It builds the releases b3e2d856, 957a154 and d1cdf82 once, into ~/.cache. ASTERISM_OLD may name that of d1cdf82.
 add_test(NAME extra.upgrade CONFIGURATIONS extra
          COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider tests/machines/test_upgrade.py
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})

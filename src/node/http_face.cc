@@ -8,6 +8,7 @@
 #include "front/service/request_parts.h"
 #include "node/audit_trail.h"
 #include "node/backups.h"
+#include "node/machine_changes.h"
 #include "node/member_requests.h"
 #include "node/node_rpc.h"
 #include "node/rescue_request.h"
@@ -171,6 +172,7 @@ HttpRouter HttpFace::routes(bool outside) {
   };
   router.add(HttpMethod::get, "/status", guarded(status, false));
   router.add(HttpMethod::get, "/problems", guarded([this](HttpRequest) { return problems(); }, false));
+  router.add(HttpMethod::get, "/clearance", guarded(std::bind_front(&HttpFace::clearance, this), false));
   router.add(HttpMethod::get, "/healthz", [this](HttpRequest) -> Task<HttpResponse> { co_return health_page(node_); });
   add_overview_routes(router);
   const HttpHandler metrics = [this](HttpRequest) -> Task<HttpResponse> {
@@ -242,8 +244,8 @@ Task<HttpResponse> HttpFace::problems() {
   constexpr Duration hot_groups_limit = 300ms;
   boost::json::array errors, warnings;
   std::vector<Problem> all = co_await node_.find_sick_nodes();
-  for (Problem& found : co_await node_.find_problems(ports_.executor.now() + problems_limit))
-    all.push_back(std::move(found));
+  Node::Checkup checkup = co_await node_.check_up({}, ports_.executor.now() + problems_limit);
+  std::ranges::move(checkup.problems, std::back_inserter(all));
   std::ranges::move(node_.find_loss_risks(), std::back_inserter(all));
   for (Problem& failing : co_await node_.find_failing_programs(ports_.executor.now() + failing_programs_limit))
     all.push_back(std::move(failing));
@@ -258,7 +260,23 @@ Task<HttpResponse> HttpFace::problems() {
   const boost::json::object answer{{"errors", std::move(errors)},
                                    {"warnings", std::move(warnings)},
                                    {"hot", std::move(hot)},
+                                   {"obstacles", obstacles_json(checkup.clearance.obstacles)},
                                    {"without_majority", std::move(stopped)}};
+  co_return HttpResponse::json(200, boost::json::serialize(answer));
+}
+
+Task<HttpResponse> HttpFace::clearance(HttpRequest request) {
+  constexpr Duration clearance_limit = 20s;
+  const std::string* name = request.parameter("node");
+  if (name == nullptr) co_return HttpResponse::text(400, "name the node: /clearance?node=n2\n");
+  const Result<NodeId> machine = find_machine(node_.cluster(), *name);
+  if (!machine) co_return HttpResponse::text(409, machine.error().message + "\n");
+  const Node::Checkup found = co_await node_.check_up(*machine, ports_.executor.now() + clearance_limit);
+  const std::vector<Obstacle> against_wipe = found.clearance.against_wipe(*name);
+  const boost::json::object answer{{"node", *name},
+                                   {"may_stop", found.clearance.against_stop(*name).empty()},
+                                   {"may_wipe", against_wipe.empty()},
+                                   {"obstacles", obstacles_json(against_wipe)}};
   co_return HttpResponse::json(200, boost::json::serialize(answer));
 }
 
@@ -279,8 +297,7 @@ Task<HttpResponse> HttpFace::verify(HttpRequest request) {
   auto differences = co_await node_.shard_service().compare_replicas(deadline);
   if (!differences) co_return HttpResponse::text(503, differences.error().to_string() + "\n");
   boost::json::array& found = *differences;
-  if (node_.state() == NodeState::rebuilding)
-    found.push_back({{"service", "tables"}, {"what", node_.config().name + " is being rebuilt"}});
+  if (node_.lacks_rows()) found.push_back({{"service", "tables"}, {"what", node_.config().name + " is being rebuilt"}});
   for (const Problem& problem : co_await lasting_problems(node_, ports_.executor, deadline))
     found.push_back({{"service", problem.service}, {"what", problem.what}});
   for (const auto& [service, what] : co_await node_.verify_services(deadline))

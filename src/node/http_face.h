@@ -34,6 +34,8 @@ class HttpFace {
   Task<Result<HttpResponse>> call_backups(HttpRequest request);
   void listen_outside();
   Task<HttpResponse> problems();
+  /// GET /clearance?node=NAME
+  Task<HttpResponse> clearance(HttpRequest request);
   Task<HttpResponse> verify(HttpRequest request);
   void report(MetricsPage& page) const;
 

@@ -65,6 +65,7 @@ void Node::Parts::make_parts() {
   answer_load_surveys(*member);
   ports.executor.meter().on_hold([this](const LoopMeter::Timed& hold) { note_hold(hold); });
   handle_departures();
+  handle_clearance();
   make_services();
   losses = std::make_unique<Losses>(member->cluster, *shard_service);
   member->metadata.state().add_section(Losses::section_name, *losses);
@@ -187,11 +188,11 @@ Task<Status> Node::Parts::refuse_lacking_services() {
 
 /// A node that joins begins like one that has lost its disk, and learns from the metadata whether it had any rows.
 Task<Status> Node::Parts::skip_needless_rebuild() {
-  if (!rebuilding || !member->metadata.knows_past() || member->cluster.has_had_rows(config.id)) co_return Status{};
+  if (!lacks_rows || !member->metadata.knows_past() || member->cluster.has_had_rows(config.id)) co_return Status{};
   CO_TRY_STATUS(co_await shard_service->renew_fence());
   CO_TRY_STATUS(co_await clear_mark(ports.disk, rebuilding_mark));
   shard_service->end_rebuild();
-  rebuilding = false;
+  lacks_rows = false;
   co_return Status{};
 }
 
@@ -202,17 +203,22 @@ Task<void> Node::Parts::rebuild() {
   while (!co_await member->metadata.barrier(ports.executor.now() + metadata_patience)) co_await sleep_for(100ms);
   if (Status renewed = co_await shard_service->renew_fence(); !renewed) co_return;  // no write succeeds any more
   co_await record_losses();
+  // A node that joins gets its other replicas by the change of members.
+  const bool was_member = member->cluster.nodes().contains(config.id);
   while (true) {
     Status rebuilt = co_await shard_service->rebuild(began, ports.executor.now() + std::chrono::hours(1));
     if (rebuilt) rebuilt = co_await store->flush();
+    if (rebuilt && was_member) rebuilt = co_await set_mark(ports.disk, refilling_mark);
     if (rebuilt) rebuilt = co_await clear_mark(ports.disk, rebuilding_mark);
     if (rebuilt) break;
     log.info("rebuilding goes on: {}", rebuilt.error().to_string());
     co_await sleep_for(1s);
   }
   shard_service->end_rebuild();
-  rebuilding = false;
+  lacks_rows = false;
+  refilling |= was_member;
   log.info("the rows that other replicas have are here again");
+  if (refilling) co_await refill();
 }
 
 Task<void> Node::Parts::forget_recovery() {
@@ -228,7 +234,7 @@ NodeState Node::Parts::state() const {
   if (!serving) return NodeState::starting;
   if (drain_phase == DrainPhase::draining) return NodeState::draining;
   if (drain_phase == DrainPhase::drained) return NodeState::drained;
-  return rebuilding ? NodeState::rebuilding : NodeState::serving;
+  return is_rebuilding() ? NodeState::rebuilding : NodeState::serving;
 }
 
 NodeTuning NodeTuning::within(uint64_t memory_bytes) {
@@ -270,16 +276,17 @@ Task<Status> Node::start_all() {
   if (const NodeEnvironment* environment = parts.tuning.environment;
       environment != nullptr && (environment->is_supervised() || is_loopback(parts.config.address)))
     parts.faulty_network = std::make_unique<FaultyNetwork>(parts.ports.network, parts.ports.executor);
-  CO_TRY(parts.log_lost, co_await has_mark(parts.ports.disk, recovering_mark));
+  CO_TRY(const std::vector<DirectoryEntry> entries, co_await list(parts.ports.disk, ""));
+  parts.log_lost = std::ranges::count(entries, recovering_mark, &DirectoryEntry::name) > 0;
+  parts.refilling = std::ranges::count(entries, refilling_mark, &DirectoryEntry::name) > 0;
   CO_TRY_STATUS(co_await parts.check_level_marks());
   CO_TRY_STATUS(co_await parts.refuse_lacking_services());
   CO_TRY_STATUS(co_await parts.open_storage());
-  CO_TRY(const bool rebuilding, co_await has_mark(parts.ports.disk, rebuilding_mark));
+  CO_TRY(parts.lacks_rows, co_await has_mark(parts.ports.disk, rebuilding_mark));
   parts.make_parts();
-  parts.rebuilding = rebuilding;
   {
     const ChargedTo charged = parts.charge(shard_descriptor());
-    CO_TRY_STATUS(parts.shard_service->start_replica(rebuilding));
+    CO_TRY_STATUS(parts.shard_service->start_replica(parts.lacks_rows));
   }
   parts.tasks.spawn(parts.watch_for_failure());
   CO_TRY_STATUS(co_await parts.rescue->shun_marked());
@@ -297,7 +304,7 @@ Task<Status> Node::start_all() {
   parts.tasks.spawn(parts.tend_balance());
   parts.tasks.spawn(parts.tend_group_balance());
   parts.serving = true;
-  if (parts.rebuilding) parts.tasks.spawn(parts.rebuild());
+  if (parts.is_rebuilding()) parts.tasks.spawn(parts.lacks_rows ? parts.rebuild() : parts.refill());
   if (parts.log_lost) parts.tasks.spawn(parts.forget_recovery());
   parts.shard_service->start();
   parts.http = std::make_unique<HttpFace>(*this, parts.ports, parts.tuning.environment, parts.log);
@@ -337,6 +344,7 @@ Task<Error> Node::failed() {
 }
 
 NodeState Node::state() const { return parts_->state(); }
+bool Node::lacks_rows() const { return parts_->lacks_rows; }
 const NodeConfig& Node::config() const { return parts_->config; }
 ClusterState& Node::cluster() { return parts_->member->cluster; }
 const AccessState& Node::access() const { return parts_->access; }

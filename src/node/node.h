@@ -25,6 +25,7 @@
 #include "front/service/node_environment.h"
 #include "front/service/service.h"
 #include "front/shards/shard_service.h"
+#include "node/clearance.h"
 #include "node/losses.h"
 
 namespace asterism {
@@ -109,7 +110,7 @@ struct NodeTuning : ShardTuning {
 
 enum class NodeState : uint8_t {
   starting,
-  rebuilding,  // its tables were lost or damaged: serves what others have, and answers no read as a replica
+  rebuilding,  // its disk was lost or damaged: serves what others have, and fetches its replicas of every service
   serving,
   draining,  // serves no new clients
   drained,   // serves no clients and leads nothing: may be stopped
@@ -137,6 +138,8 @@ class Node {
   Task<Error> failed();
 
   NodeState state() const;
+  /// Whether it is `rebuilding`, and still answers no reads as a replica of tables.
+  bool lacks_rows() const;
   const NodeConfig& config() const;
   ClusterState& cluster();
   const AccessState& access() const;
@@ -160,6 +163,13 @@ class Node {
   Health health() const;
   /// Lost data, lost majorities and missing replicas. Reads none of the data.
   Task<std::vector<Problem>> find_problems(Instant deadline);
+  struct Checkup {
+    std::vector<Problem> problems;  // of find_problems()
+    Clearance clearance;
+  };
+  /// Asks every member. The clearance says which machines may be stopped, but whether one may be wiped only for that of
+  /// `subject`, which may be none. A member that does not answer in time is an obstacle.
+  Task<Checkup> check_up(NodeId subject, Instant deadline);
   NodeVerdict verdict() const;
   const VerdictWatch& verdict_watch() const;
   /// A sentence for each node that is sick, from what this one knows.
@@ -178,8 +188,9 @@ class Node {
   /// Ends the reports of all that Losses has recorded.
   Task<Status> accept_losses(Instant deadline);
   /// Gets ready to be stopped: finishes what clients asked, sends them elsewhere, hands leadership over and flushes the
-  /// store. state() and status_json() tell how far it is. Waits until all other nodes have been up for some seconds for
-  /// everybody, and gives up where they are not, unless `force`. Errors: invalid_argument where it does not serve.
+  /// store. state() and status_json() tell how far it is. Unless `force`, it first waits for its clearance, and until
+  /// all other nodes have been up for some seconds for everybody, or gives up. Errors: invalid_argument where it does
+  /// not serve.
   Status begin_drain(bool force);
   /// Cuts the node off from all other nodes, or heals that; clients still reach it. Only where `asterism up` runs it.
   void isolate(bool isolated);

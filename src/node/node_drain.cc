@@ -7,7 +7,7 @@
 namespace asterism {
 
 constexpr Duration steady_least = 5s;      // by then drivers are back on a node that came back
-constexpr Duration steady_patience = 60s;  // for that
+constexpr Duration steady_patience = 60s;  // for that, and for the clearance
 constexpr Duration down_patience = 4s;     // for a node that is down to come back
 constexpr Duration departure_ask_limit = 2s;
 constexpr Duration announcing = 500ms;     // in which clients that listen to events go elsewhere
@@ -69,20 +69,37 @@ Task<void> Node::Parts::tell_departure(uint8_t what) {
 
 Task<void> Node::Parts::tell_serving() { return tell_departure(node_serves); }
 
-Task<Status> Node::Parts::wait_for_steady() {
+Task<std::vector<Obstacle>> Node::Parts::ask_to_drain(Node& node) {
+  is_asking_to_drain = true;
+  const Checkup found = co_await node.check_up({}, ports.executor.now() + departure_ask_limit);
+  is_asking_to_drain = false;
+  co_return found.clearance.against_stop(member->cluster.machine_name(config.id));
+}
+
+Task<Status> Node::Parts::wait_for_clearance(Node& node) {
   const Instant began = ports.executor.now();
-  Instant all_up = began;
+  Instant hopeful_at = began;  // the latest look at which nothing needed an operator
   while (true) {
     const Unsteady unsteady = co_await find_unsteady();
-    if (unsteady.name.empty()) co_return Status{};
+    bool needs_operator = unsteady.down;
+    if (!unsteady.name.empty()) {
+      drain_waits_for =
+          unsteady.down ? unsteady.name + " is down or comes and goes"
+                        : fmt::format("{} has not seen all nodes up for {} s yet", unsteady.name, steady_least / 1s);
+    } else {
+      const std::vector<Obstacle> obstacles = co_await ask_to_drain(node);
+      if (obstacles.empty()) co_return Status{};
+      const auto lasting = std::ranges::find_if(obstacles, &Obstacle::lasts);
+      needs_operator = lasting != obstacles.end();
+      drain_waits_for = needs_operator ? lasting->what : obstacles.back().what;
+    }
     const Instant now = ports.executor.now();
-    if (!unsteady.down) all_up = now;
-    if (now - all_up >= down_patience || now - began >= steady_patience)
-      co_return fail(
-          ErrorCode::unavailable,
-          "{} is down or comes and goes: without {} as well, requests could fail. Say --force where they may",
-          unsteady.name, config.name);
-    co_await sleep_for(100ms);
+    if (!needs_operator) hopeful_at = now;
+    if (now - hopeful_at >= down_patience || now - began >= steady_patience)
+      co_return fail(ErrorCode::unavailable, "{}: without {} as well, requests could fail. {} where they may",
+                     drain_waits_for, config.name, needs_operator ? "Say --force" : "Try again later, or say --force");
+    // Two nodes that have asked at once do not meet again.
+    co_await sleep_for(ports.random.between(50, 250) * 1ms);
   }
 }
 
@@ -97,13 +114,13 @@ Task<void> Node::Parts::send_clients_away() {
   shard_service->stop();
 }
 
-Task<void> Node::Parts::drain(bool force) {
+Task<void> Node::Parts::drain(Node& node, bool force) {
   drain_error.reset();
   // The other nodes do without an absent one already.
   const bool is_cut_off = faulty_network != nullptr && faulty_network->isolated();
   if (!force && !is_cut_off && member->liveness.verdict_of(config.id).standing != Standing::absent) {
-    if (Status steady = co_await wait_for_steady(); !steady) {
-      drain_error = steady.error().message;
+    if (Status cleared = co_await wait_for_clearance(node); !cleared) {
+      drain_error = cleared.error().message;
       log.warning("is not drained: {}", *drain_error);
       drain_phase = DrainPhase::none;
       co_return;
@@ -127,10 +144,12 @@ Task<void> Node::Parts::drain(bool force) {
 Status Node::begin_drain(bool force) {
   Parts& parts = *parts_;
   if (parts.drain_phase != DrainPhase::none) return {};
-  if (parts.state() != NodeState::serving || !parts.http || !parts.shard_service->is_listening())
+  const bool serves = parts.state() == NodeState::serving || parts.state() == NodeState::rebuilding;
+  if (!serves || !parts.http || !parts.shard_service->is_listening())
     return fail(ErrorCode::invalid_argument, "{} does not serve: it can be stopped", parts.config.name);
   parts.drain_phase = DrainPhase::waiting;
-  parts.tasks.spawn(parts.drain(force));
+  parts.drain_waits_for.clear();
+  parts.tasks.spawn(parts.drain(*this, force));
   return {};
 }
 

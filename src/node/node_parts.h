@@ -11,6 +11,7 @@
 #include "engine/cluster/rescue.h"
 #include "engine/storage/marks.h"
 #include "front/service/neighbours.h"
+#include "front/service/node_data.h"
 #include "front/service/service.h"
 #include "front/shards/shard_store.h"
 #include "node/backups.h"
@@ -27,6 +28,7 @@ inline constexpr Duration node_poll = 10ms;
 /// Files that say what this node lost. Made before damage is set aside, removed when it is made good.
 inline constexpr const char* damaged_mark = "damaged";        // files of the store, found by reading
 inline constexpr const char* recovering_mark = "recovering";  // votes and entries of Raft groups
+inline constexpr const char* refilling_mark = "refilling";    // all else; it follows rebuilding_mark
 
 /// There is one for each feature level that this node has seen active, so that an older version need not join to be
 /// refused.
@@ -49,8 +51,9 @@ struct Node::Parts {
   NodeTuning tuning;
   Log log;
   Instant started;
-  bool serving = false, rebuilding = false, full = false;
-  std::vector<std::string> unserved;  // for each port that could not be opened, whose it is and why
+  bool serving = false, full = false;
+  bool lacks_rows = false, refilling = false;  // as rebuilding_mark and refilling_mark say
+  std::vector<std::string> unserved;           // for each port that could not be opened, whose it is and why
   bool log_lost = false;
   bool must_reopen = false;    // the start has found that the log is lost
   bool hole_accepted = false;  // the store was set aside because it lacks what the log let go
@@ -58,7 +61,9 @@ struct Node::Parts {
   Event failed;
   DrainPhase drain_phase = DrainPhase::none;
   std::optional<std::string> drain_error;  // why the latest attempt was given up
-  Instant steady_since;                    // when a node went up or down for this one, the latest time
+  std::string drain_waits_for;
+  bool is_asking_to_drain = false;  // of two nodes that ask at once, neither gets its clearance
+  Instant steady_since;             // when a node went up or down for this one, the latest time
 
   LatencyHistogram loop_lag;
   std::map<std::pair<LoopAccount, std::string>, uint64_t> holds;  // of the loop, by account and operation
@@ -136,6 +141,23 @@ struct Node::Parts {
   Task<Status> join();
   Task<void> found_superuser();
   Task<void> rebuild();
+  Task<void> refill();
+  bool is_rebuilding() const { return lacks_rows || refilling; }
+  void handle_clearance();
+  Obstacle lack_of(NodeId node, std::string service, std::string_view words, bool lasts = false) const;
+  Obstacle only_copy_on(NodeId node, std::string service, std::string_view things, bool lasts) const;
+  Obstacle unknown_only_copies(NodeId node) const;
+  std::vector<Obstacle> find_lagging_replicas() const;
+  std::vector<Obstacle> find_sole_replicas(NodeId machine) const;
+  Task<std::vector<Obstacle>> find_own_lacks(Instant deadline);
+  Task<std::vector<Obstacle>> find_own_only_copies(NodeData::Effort effort, Instant deadline);
+  Task<std::vector<Obstacle>> find_own_obstacles(NodeData::Effort effort, Instant deadline);
+  Task<std::vector<Obstacle>> ask_earlier_version(NodeId node, Instant deadline);
+  Task<std::vector<Obstacle>> ask_obstacles(NodeId node, bool is_subject, Instant deadline);
+  Task<Clearance> survey_obstacles(NodeId subject, Instant deadline);
+  std::string_view advice_for_more_replicas(const std::string& service) const;
+  /// Such as the group of a node's local queues: its service says what a loss of the node would cost.
+  bool belongs_to_node(const GroupInfo& group, const Health& names) const;
   Task<void> record_losses();
   /// Keyspaces whose rebuilding waits for an operator, and the nodes that must give their rows up.
   struct StuckRows {
@@ -169,10 +191,11 @@ struct Node::Parts {
     bool down = false;
   };
   Task<Unsteady> find_unsteady();
-  Task<Status> wait_for_steady();
+  Task<std::vector<Obstacle>> ask_to_drain(Node& node);
+  Task<Status> wait_for_clearance(Node& node);
   Task<void> tell_departure(uint8_t what);
   Task<void> tell_serving();
-  Task<void> drain(bool force);
+  Task<void> drain(Node& node, bool force);
   NodeState state() const;
   std::optional<Error> find_failure() const;
   Task<void> watch_for_failure();

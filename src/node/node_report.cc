@@ -22,6 +22,8 @@ boost::json::object Node::Parts::load_object() {
                    {"reason", watch.reason_of(config.id)},
                    {"steps_aside", verdict.steps_aside()}};
   if (const auto bytes = watch.free_bytes()) out["free_bytes"] = *bytes;
+  // Other nodes take a node that is rebuilding and does not say this for one without rows.
+  if (refilling) out["lacks_rows"] = false;
   shard_service->describe_load(out, loop_lag);
   if (!http) return out;
   add_traffic(out);
@@ -130,6 +132,7 @@ std::string Node::status_json() {
   for (const auto& [name, value] : parts.member->cluster.settings().list()) settings[name] = value;
   status["settings"] = std::move(settings);
   if (parts.drain_phase == DrainPhase::waiting) status["drain"] = "waiting";
+  if (parts.drain_phase == DrainPhase::waiting) status["drain_waits_for"] = parts.drain_waits_for;
   if (parts.drain_error) status["drain_error"] = *parts.drain_error;
   boost::json::object keyspaces;
   for (const auto& [keyspace, name] : parts.shard_service->scope_names())

@@ -57,15 +57,20 @@ static std::string advice_for(LossRisk risk, const LossRisks& risks, std::string
   return risk.loses_data && !more_replicas.empty() ? fmt::format("{}, and {}", more_replicas, third) : third;
 }
 
+std::string_view Node::Parts::advice_for_more_replicas(const std::string& service) const {
+  const auto found = services.find(service);
+  return found != services.end() ? found->second->advice_for_more_replicas() : std::string_view();
+}
+
+bool Node::Parts::belongs_to_node(const GroupInfo& group, const Health& names) const {
+  return group.assigned && advice_for_more_replicas(names.name_of(group.scope).service).empty();
+}
+
 std::vector<Problem> Node::find_loss_risks() const {
   const Parts& parts = *parts_;
   const ClusterState& cluster = parts.member->cluster;
   const Health names = health();
   const LossRisks risks(cluster.ring().places());
-  const auto more_replicas = [&](const std::string& service) {
-    const auto found = parts.services.find(service);
-    return found != parts.services.end() ? found->second->advice_for_more_replicas() : std::string_view();
-  };
 
   // One warning for all services where the cluster is too small, and else one for each service.
   std::map<std::pair<std::string, LossRisk>, std::set<std::string>> scopes;
@@ -80,18 +85,15 @@ std::vector<Problem> Node::find_loss_risks() const {
     const bool keeps_local_quorum = risk && risk->domain == FailureDomain::datacenter && !risk->loses_data;
     if (!keeps_local_quorum) note(shard.scope, risk);
   }
-  for (const GroupInfo& group : cluster.groups().all() | std::views::values) {
-    // Such as the exclusive queues of a node's clients, which end with the node anyway.
-    const bool belongs_to_node = group.assigned && more_replicas(names.name_of(group.scope).service).empty();
-    if (!belongs_to_node) note(group.scope, risks.of(group.replicas));
-  }
+  for (const GroupInfo& group : cluster.groups().all() | std::views::values)
+    if (!parts.belongs_to_node(group, names)) note(group.scope, risks.of(group.replicas));
 
   std::vector<Problem> warnings;
   for (const auto& [key, affected] : scopes) {
     const auto& [service, risk] = key;
     warnings.push_back({service, fmt::format("the loss of one {} can {} {}: {}", to_string(risk.domain),
                                              risk.loses_data ? "lose" : "stop", names.list(affected),
-                                             advice_for(risk, risks, more_replicas(service)))});
+                                             advice_for(risk, risks, parts.advice_for_more_replicas(service)))});
   }
   return warnings;
 }

@@ -12,10 +12,12 @@ import requests
 import applications
 import aws
 import cql
+import databases
 import ethereum
 import kafka_clients
 import keys
 import queues
+import s3
 import shop
 import streams
 import torrents
@@ -234,15 +236,52 @@ class Ethereum(Service):
                 for _ in range(int(ethereum.ask(self.cluster, 0, "eth_getBalance", self.account(number), "latest"), 16))]
 
 
-ALL = [Tables, Log, Amqp, Sqs, Redis, ZooKeeper, Streams, Files, Jobs, Swarms, Content, Applications, Objects, Ethereum]
+class S3(Service):
+    def prepare(self):
+        self.clients = [s3.Endpoint(self.cluster, node).boto() for node in range(3)]
+        self.clients[0].create_bucket(Bucket="numbers")
+
+    def write(self, node, number):
+        self.clients[node].put_object(Bucket="numbers", Key=str(number), Body=Files.content(number))
+
+    def read(self):
+        client = s3.Endpoint(self.cluster).boto()
+        pages = client.get_paginator("list_objects_v2").paginate(Bucket="numbers")
+        numbers = [int(each["Key"]) for page in pages for each in page["Contents"]]
+        return [number for number in numbers
+                if client.get_object(Bucket="numbers", Key=str(number))["Body"].read() == Files.content(number)]
+
+
+class PostgreSql(Service):
+    """A view follows the table, and must come to have the same rows."""
+
+    def prepare(self):
+        databases.sql(self.cluster, "CREATE TABLE stored (n int PRIMARY KEY)")
+        streams.psql(self.cluster, "CREATE TABLE stored () WITH (database = 'shop')",
+                     "CREATE MATERIALIZED VIEW followed AS SELECT n FROM stored")
+
+    def write(self, node, number):
+        databases.sql(self.cluster, f"INSERT INTO stored VALUES ({number})", node)
+
+    def read(self):
+        numbers = databases.sql(self.cluster, "SELECT array_agg(n ORDER BY n) FROM stored")
+        with streams.connect(self.cluster) as connection:
+            wait_until(lambda: [n for n, in streams.rows(connection, "SELECT n FROM followed ORDER BY n")] == numbers, 60,
+                       "the view to have the table's rows", every=0.2)
+        return numbers
+
+
+# Those of feature level 17.
+OLDER = [Tables, Log, Amqp, Sqs, Redis, ZooKeeper, Streams, Files, Jobs, Swarms, Content, Applications, Objects, Ethereum]
+ALL = [*OLDER, S3, PostgreSql]
 
 
 class Writers:
     """One thread for each service, while the block lasts. A write that fails is not repeated."""
 
-    def __init__(self, cluster, nodes=(0, 1, 2)):
+    def __init__(self, cluster, nodes=(0, 1, 2), kinds=OLDER):
         self.nodes = nodes
-        self.services = [kind(cluster) for kind in ALL]
+        self.services = [kind(cluster) for kind in kinds]
         self.acknowledged = {service: [] for service in self.services}
         self.errors = {service: None for service in self.services}
         self.stopping = threading.Event()

@@ -87,6 +87,10 @@ class DebianMachine(Machine):
         wait_until(lambda: {name: node["state"] for name, node in self.members().items()} == expected, 120,
                    f"{self.name} to show {expected}", every=0.3)
 
+    def wait_for_check(self):
+        wait_until(lambda: self.run("sh", "-c", documented("go on when it says OK")).returncode == 0, 120,
+                   f"status --check to say OK on {self.name}", every=0.5)
+
     def upgrade(self, package):
         self.download(package)
         self.do("before the upgrade; it takes the node's name")

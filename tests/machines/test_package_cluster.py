@@ -54,7 +54,7 @@ def test_clients_go_on_while_machines_are_added_replaced_cut_off_and_upgraded(de
             process = machine.members()[machine.name]["pid"]
             machine.upgrade(newer)
             machine.wait_for_states(all_up(*members))
-            machine.do("go on when all nodes are up")
+            machine.wait_for_check()
             assert machine.members()[machine.name]["pid"] != process
             goes_on(machine.name, f"after the upgrade of {machine.name}")
     wait_until(lambda: laptop.run("asterism", "verify").returncode == 0, 180, "the replicas to agree", every=1)

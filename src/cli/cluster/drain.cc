@@ -3,6 +3,7 @@
 #include <CLI/CLI.hpp>
 #include <boost/json.hpp>
 
+#include "cli/cluster/clearance_check.h"
 #include "cli/cluster/launch.h"
 #include "front/command/ask_nodes.h"
 #include "front/command/command.h"
@@ -42,6 +43,7 @@ std::vector<NodeConfig> nodes_to_drain(const NodeConfig& first) {
 }
 
 Status wait_until_drained(const NodeConfig& node) {
+  std::string told;
   Error last{ErrorCode::timeout, "it does not answer"};
   const auto outcome = look_until(drain_limit, [&]() -> std::optional<Status> {
     const auto status = status_of_node(node);
@@ -52,8 +54,11 @@ Status wait_until_drained(const NodeConfig& node) {
     const std::string state = text_member(*status, "state");
     if (state == "drained") return Status();
     const std::string given_up = text_member(*status, "drain_error");
-    if (state == "serving" && text_member(*status, "drain") != "waiting")
+    if (state != "draining" && state != "full" && text_member(*status, "drain") != "waiting")
       return fail(ErrorCode::unavailable, "{}", given_up.empty() ? "it serves again" : given_up);
+    const std::string waits_for = text_member(*status, "drain_waits_for");
+    if (!waits_for.empty() && std::exchange(told, waits_for) != waits_for)
+      print_error(fmt::format("{} waits: {}", node.name, waits_for));
     last = {ErrorCode::timeout, "it is " + state};
     return std::nullopt;
   });
@@ -93,9 +98,17 @@ Status run_stop(const DrainOptions& options) {
   if (hanging != nodes.end() && !options.force)
     return fail(ErrorCode::timeout, "{} does not answer, so it cannot be drained: --force stops {} without that",
                 hanging->name, config.name);
+  // An earlier version cannot tell, and --force does not wait for nodes that may hang.
+  const bool tells_of_disk = !options.force && !options.json;
+  boost::json::object clearance;
+  if (tells_of_disk) clearance = ask_clearance(config, config.name).value_or(boost::json::object());
   TRY_STATUS(stop_process(config));
   print_drain_outcome(options, "node_stopped", config,
                       "{0} has stopped; asterism node start {0} --data {1} brings it back");
+  if (clearance["may_wipe"] == false) {
+    print_line("Keep its disk:");
+    print_obstacles(clearance, true);
+  }
   return {};
 }
 
@@ -105,7 +118,8 @@ void add_drain_command(CLI::App& node, Chosen& chosen, const char* name, const c
   CLI::App* command = node.add_subcommand(name, help);
   command->add_option("name", options->name, "The node, such as n2")->required();
   add_folder_option(*command, options->data);
-  command->add_flag("--force", options->force, "Although another node is down, so that requests may fail");
+  command->add_flag("--force", options->force,
+                    "Although another node is down or incomplete, so that requests may fail");
   command->add_flag("--json", options->json, "Print one line of JSON");
   when_chosen(*command, chosen, [options, run] { return run(*options); });
 }

@@ -1,6 +1,7 @@
 #include <CLI/CLI.hpp>
 #include <algorithm>
 
+#include "cli/cluster/clearance_check.h"
 #include "cli/cluster/commands.h"
 #include "cli/cluster/drain.h"
 #include "cli/cluster/join.h"
@@ -122,6 +123,7 @@ void add_node(CLI::App& app, Chosen& chosen) {
   node->require_subcommand(1);
 
   add_start(*node, chosen);
+  add_check_command(*node, chosen);
   add_drain_commands(*node, chosen);
   add_token_command(*node, chosen);
   add_member_commands(*node, chosen);

@@ -1,6 +1,7 @@
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <boost/json.hpp>
+#include <set>
 
 #include "cli/cluster/commands.h"
 #include "cli/cluster/members.h"
@@ -78,6 +79,16 @@ void print_problems(const boost::json::array& problems, const std::string& label
       print_line(fmt::format("  {} {}: {}", label, text_member(*fields, "service"), text_member(*fields, "what")));
 }
 
+void print_further_obstacles(const std::vector<NodeAnswer>& machines, const boost::json::object& problems) {
+  std::set<std::string> down;
+  for (const NodeAnswer& machine : machines)
+    if (state_word(machine, machines) == std::string_view("down")) down.insert(machine.config.name);
+  for (const std::string& lack : further_obstacles("lack", problems, down))
+    print_line(fmt::format("  {} {}", dim("not ready"), lack));
+  for (const std::string& only_copy : further_obstacles("only_copy", problems, {}))
+    print_line(fmt::format("  {} {}", dim("before a wipe"), only_copy));
+}
+
 void print_json(const std::vector<NodeAnswer>& answers, const std::vector<ServiceRow>& services,
                 const boost::json::object& problems) {
   const boost::json::object* fresh = freshest(answers);
@@ -97,7 +108,7 @@ void print_json(const std::vector<NodeAnswer>& answers, const std::vector<Servic
   if (const boost::json::value* backup = fresh ? fresh->if_contains("backup") : nullptr) status["backup"] = *backup;
   const std::string leader = metadata_leader(fresh);
   status["leaders"] = {{"metadata", leader.empty() ? boost::json::value(nullptr) : boost::json::value(leader)}};
-  for (const char* list : {"errors", "warnings", "hot"}) status[list] = array_member(problems, list);
+  for (const char* list : {"errors", "warnings", "hot", "obstacles"}) status[list] = array_member(problems, list);
   print_line(boost::json::serialize(status));
 }
 
@@ -352,6 +363,7 @@ int run_status(const StatusOptions& options) {
     if (!machines.empty()) print_unopened_ports(machines.front().config);
     print_last_complaints(*answers);
     print_help_for_dead(machines);
+    print_further_obstacles(machines, problems);
     print_problems(array_member(problems, "hot"), coloured("hot", Colour::yellow));
     print_problems(array_member(problems, "warnings"), coloured("warning", Colour::yellow));
     print_problems(array_member(problems, "errors"), coloured("error", Colour::red));

@@ -20,6 +20,20 @@ void add_findings(const boost::json::array& problems, std::vector<std::string>& 
 
 }  // namespace
 
+std::vector<std::string> further_obstacles(std::string_view kind, const boost::json::object& problems,
+                                           const std::set<std::string>& left_out) {
+  std::vector<std::string> warnings, found;
+  add_findings(array_member(problems, "warnings"), warnings);
+  for (const boost::json::value& each : array_member(problems, "obstacles")) {
+    const boost::json::object* obstacle = each.if_object();
+    if (obstacle == nullptr || text_member(*obstacle, "kind") != kind) continue;
+    std::string what = text_member(*obstacle, "what");
+    const bool is_told = left_out.contains(text_member(*obstacle, "node")) || std::ranges::count(warnings, what) > 0;
+    if (!is_told) found.push_back(std::move(what));
+  }
+  return found;
+}
+
 int print_critical_check(const std::string& why) { return print_findings(CheckResult::critical, {why}); }
 
 int print_check(const std::vector<NodeAnswer>& machines, const boost::json::object& problems, bool problems_are_known) {
@@ -30,16 +44,23 @@ int print_check(const std::vector<NodeAnswer>& machines, const boost::json::obje
   add_findings(array_member(problems, "errors"), findings);
   const bool is_critical = !findings.empty() || !array_member(problems, "without_majority").empty();
 
+  std::set<std::string> not_up;
   for (const NodeAnswer& machine : machines) {
-    const std::string_view state = state_word(machine, machines);
+    const bool is_rebuilding = machine.status && text_member(*machine.status, "state") == "rebuilding";
+    const std::string_view state = is_rebuilding ? "rebuilding" : state_word(machine, machines);
+    if (state != "up") not_up.insert(machine.config.name);
     const bool has_own_warning = state == "sick";
     if (state != "up" && state != "left" && !has_own_warning)
       findings.push_back(fmt::format("{} is {}", machine.config.name, state));
   }
   add_findings(array_member(problems, "warnings"), findings);
+  std::ranges::move(further_obstacles("lack", problems, not_up), std::back_inserter(findings));
   if (!problems_are_known) findings.emplace_back("no node has told its warnings in time");
-  if (findings.empty()) return print_findings(CheckResult::ok, {"all nodes are up"});
-  return print_findings(is_critical ? CheckResult::critical : CheckResult::warning, findings);
+  if (!findings.empty()) return print_findings(is_critical ? CheckResult::critical : CheckResult::warning, findings);
+  // These last, and are no fault. Whoever is about to wipe a disk must read them.
+  findings = further_obstacles("only_copy", problems, {});
+  findings.insert(findings.begin(), "all nodes are up");
+  return print_findings(CheckResult::ok, findings);
 }
 
 }  // namespace asterism

@@ -125,7 +125,9 @@ Status post_to_cluster(const std::string& data, const std::string& target, const
   TRY(const auto answers, ask_status(data));
   Status last = fail(ErrorCode::unavailable, "no node answers: start the cluster with asterism up");
   for (const NodeAnswer& answer : answers) {
-    if (!answer.status || text_member(*answer.status, "state") != "serving") continue;
+    // A node can be rebuilding until a dead one is removed.
+    const std::string state = answer.status ? text_member(*answer.status, "state") : "";
+    if (state != "serving" && state != "rebuilding") continue;
     auto done = post_to_node(answer.config, target, decide_limit, boost::json::serialize(body));
     if (done) return {};
     last = fail(done.error());

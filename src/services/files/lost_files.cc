@@ -34,6 +34,23 @@ Task<Result<LostPieces>> find_lost_pieces(ClusterFiles& files) {
   co_return lost;
 }
 
+Task<Result<uint64_t>> count_sole_pieces(ClusterFiles& files) {
+  constexpr uint32_t pieces_in_page = 1000;
+  uint64_t sole = 0;
+  for (uint64_t from = 0; files.names().exists();) {
+    files::proto::Question question;
+    question.mutable_held()->set_node(files.context().self.value);
+    question.mutable_held()->set_from(from);
+    question.mutable_held()->set_max(pieces_in_page);
+    question.mutable_held()->set_with_places(true);
+    CO_TRY(const auto page, co_await files.names().ask(administrator, std::move(question)));
+    if (page.pieces().empty()) break;
+    sole += std::ranges::count(page.pieces(), 1, &files::proto::Piece::nodes_size);
+    from = page.pieces().rbegin()->id() + 1;
+  }
+  co_return sole;
+}
+
 Task<std::vector<std::string>> find_files_of(ClusterFiles& files, std::set<uint64_t> pieces, Instant deadline) {
   struct Listing {
     std::string directory, after;

@@ -13,6 +13,8 @@ struct LostPieces {
 };
 /// As far as the names know. Errors: unavailable, timeout.
 Task<Result<LostPieces>> find_lost_pieces(ClusterFiles& files);
+/// The pieces whose only copy is on this node. It reads the places of all its pieces. Errors: unavailable, timeout.
+Task<Result<uint64_t>> count_sole_pieces(ClusterFiles& files);
 /// The paths of the files that have these pieces. Walks the directories until all are found or the deadline has passed.
 Task<std::vector<std::string>> find_files_of(ClusterFiles& files, std::set<uint64_t> pieces, Instant deadline);
 

@@ -397,7 +397,11 @@ Result<NamesMachine::Answer> NamesMachine::answer(const Question& question) cons
     case Question::kHeld: {
       const auto& held = question.held();
       TRY(const auto pieces, places_.held_by(NodeId{held.node()}, held.from(), held.max()));
-      for (const uint64_t piece : pieces) answer.add_pieces()->set_id(piece);
+      for (const uint64_t piece : pieces) {
+        files::proto::Piece& listed = *answer.add_pieces();
+        listed.set_id(piece);
+        if (held.with_places()) TRY_STATUS(locate(piece, listed));
+      }
       break;
     }
     case Question::kLost:

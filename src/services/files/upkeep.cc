@@ -4,6 +4,7 @@
 
 #include "engine/cluster/node_sets.h"
 #include "engine/runtime/timeout.h"
+#include "front/service/node_data.h"
 #include "services/files/cluster_files.h"
 #include "services/files/defects.h"
 
@@ -284,14 +285,15 @@ Task<void> Upkeep::see_to_disk() {
     co_await sleep_for(1s);
     if (names_.exists()) (void)co_await take_inventory();
   }
-  co_await sleep_for(first_inventory_after);
+  co_await sleep_for(context_.defects.has(defect::trust_new_disk) ? inventory_every : first_inventory_after);
   Instant next_inventory = context_.executor.now();
   while (true) {
     co_await pieces_.store().abandon_idle();
     if (context_.executor.now() >= next_inventory && names_.exists()) {
       if (const Status taken = co_await take_inventory(); !taken)
         context_.log.warning("cannot scan the pieces on disk: {}", taken.error().message);
-      next_inventory = context_.executor.now() + inventory_every;
+      else
+        next_inventory = context_.executor.now() + inventory_every;
     }
     co_await sleep_for(disk_look_every);
   }
@@ -303,7 +305,21 @@ Task<bool> Upkeep::is_cleared() {
   co_return held && held->empty();
 }
 
-Task<Status> Upkeep::take_inventory() {
+Task<Status> Upkeep::check_disk() {
+  if (disk_checked_ || !names_.exists() || context_.defects.has(defect::trust_new_disk)) co_return Status();
+  if (!std::exchange(is_checking_disk_, true)) tasks_.spawn(check_disk_now());
+  while (is_checking_disk_) co_await disk_check_ended_.wait();
+  co_return disk_checked_;
+}
+
+Task<void> Upkeep::check_disk_now() {
+  if (const auto compared = co_await compare_disk(); !compared) disk_checked_ = fail(compared.error());
+  is_checking_disk_ = false;
+  disk_check_ended_.wake_all();
+}
+
+Task<Result<std::vector<uint64_t>>> Upkeep::compare_disk() {
+  const auto turn = co_await comparing_.acquire();
   CO_TRY(const std::vector<uint64_t> folders, co_await pieces_.store().folders());
   std::vector<uint64_t> strays;
   uint64_t used_bytes = 0;
@@ -332,10 +348,18 @@ Task<Status> Upkeep::take_inventory() {
       if (!std::ranges::binary_search(found, piece)) step.mutable_lost()->add_pieces(piece);
     if (step.lost().pieces_size() > 0) {
       context_.log.warning("{} pieces are missing on disk", step.lost().pieces_size());
+      disk_checked_ = fail(ErrorCode::unavailable, "the names do not know yet of the missing copies");
+      awaits_copies_ = true;
       CO_TRY(std::ignore, co_await names_.take(administrator, std::move(step)));
     }
   }
   pieces_.set_used_bytes(used_bytes);
+  disk_checked_ = Status();
+  co_return strays;
+}
+
+Task<Status> Upkeep::take_inventory() {
+  CO_TRY(std::vector<uint64_t> strays, co_await compare_disk());
   if (context_.defects.has(defect::remove_claimed_pieces))
     for (const uint64_t piece : strays) (void)co_await pieces_.store().remove(piece);
   if (!strays.empty() && co_await leave_claimed(strays)) {

@@ -30,6 +30,14 @@ class Upkeep {
   /// Whether no file has a copy on this node: those of a node that leaves the cluster are made elsewhere.
   Task<bool> is_cleared();
 
+  /// Completes once this node has compared its disk with the names since its start, and has told them what is missing.
+  /// That goes on if the caller gives up. Errors: unavailable, timeout, io.
+  Task<Status> check_disk();
+  /// Whether that has found copies missing, which may not all be made again yet.
+  bool awaits_copies() const { return awaits_copies_; }
+  /// No piece lacks a copy any more.
+  void note_complete() { awaits_copies_ = false; }
+
   /// How far copies are spread over datacenters and racks, since the latest node came up or joined.
   enum class Spread : uint8_t { done = 0, under_way = 1, failed = 2 };
   /// As the leader of the names says; done where it does not answer.
@@ -74,6 +82,9 @@ class Upkeep {
   Task<void> scrub();
   Task<void> scrub(uint64_t piece);
   Task<void> see_to_disk();
+  Task<void> check_disk_now();
+  /// Tells the names of the copies that are missing here, and yields the pieces that should not be here.
+  Task<Result<std::vector<uint64_t>>> compare_disk();
   Task<Status> take_inventory();
   Task<bool> leave_claimed(std::vector<uint64_t>& strays);
   /// Pieces that are here, and should not be as far as the names knew. No node claims them.
@@ -98,6 +109,11 @@ class Upkeep {
   std::vector<NodeId> spread_among_;
   Instant spread_at_;
   Spread spread_ = Spread::done;
+  /// One comparison at a time: a late report of a missing copy would undo the new copy.
+  Semaphore comparing_{1};
+  Status disk_checked_ = fail(ErrorCode::unavailable, "the disk was not compared with the names yet");
+  bool is_checking_disk_ = false, awaits_copies_ = false;
+  WaitQueue disk_check_ended_;
   TaskGroup tasks_;
 };
 

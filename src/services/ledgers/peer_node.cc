@@ -1,5 +1,7 @@
 #include "services/ledgers/peer_node.h"
 
+#include "engine/runtime/io.h"
+
 namespace asterism::ledgers {
 
 PeerNode::PeerNode(Parts parts)
@@ -16,6 +18,14 @@ PeerNode::PeerNode(Parts parts)
 void PeerNode::stop() {
   connections_.stop();
   tasks_.cancel();
+}
+
+Task<Result<bool>> PeerNode::was_used() {
+  const auto entries = co_await list(parts_.disk, parts_.map.directory);
+  if (!entries && entries.error().code == ErrorCode::not_found) co_return false;
+  if (!entries) co_return fail(entries.error());
+  // The cookie of Bitcoin's JSON-RPC server lies there too.
+  co_return std::ranges::any_of(*entries, &DirectoryEntry::directory);
 }
 
 /// In a task of the node's own: a waiting caller may go away.

@@ -26,6 +26,8 @@ class PeerNode {
   explicit PeerNode(Parts parts);
   PeerNode(const PeerNode&) = delete;
 
+  /// Whether the node has ever been awake. Errors: io.
+  Task<Result<bool>> was_used();
   /// Completes when the chain is open. Errors: corrupt, io, no_space; it may be tried again.
   Task<Status> open();
   bool is_open() const { return is_open_; }

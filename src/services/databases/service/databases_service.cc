@@ -1,6 +1,7 @@
 #include "services/databases/service/databases_service.h"
 
 #include "engine/runtime/timeout.h"
+#include "front/service/node_data.h"
 #include "front/service/user_programs.h"
 #include "services/databases/changes/change_driver.h"
 #include "services/databases/changes/database_mover.h"
@@ -21,7 +22,7 @@ namespace {
 constexpr std::string_view replica_port = "postgresql_replica";
 constexpr Duration leave_limit = 10s;
 
-class DatabasesService final : public Service, public UserPrograms {
+class DatabasesService final : public Service, public UserPrograms, public NodeData {
  public:
   explicit DatabasesService(ServiceContext context) : context_(std::move(context)) {}
 
@@ -32,6 +33,7 @@ class DatabasesService final : public Service, public UserPrograms {
   }
 
   void start() override {
+    runs_servers_ = server_programs(context_) != nullptr;
     for (ServerKeeper& keeper : servers_.all()) keeper.start();
   }
 
@@ -98,6 +100,23 @@ class DatabasesService final : public Service, public UserPrograms {
     co_return true;
   }
 
+  /// The group has the data, but only a server that runs can take over.
+  Task<Result<std::vector<Lack>>> lacks(bool) override {
+    std::vector<Lack> found;
+    if (!runs_servers_) co_return found;
+    for (const ServerKeeper& keeper : servers_.all()) {
+      const Instance& instance = keeper.group().known();
+      if (!keeper.group().has_replica() || instance.bases().empty() || instance.is_restoring()) continue;
+      const Report own = keeper.report();
+      if (own.role() == Report::PRIMARY || own.role() == Report::STANDBY) continue;
+      if (own.trouble().empty())
+        found.push_back({.what = "is starting a server of PostgreSQL"});
+      else
+        found.push_back({.what = "cannot start a server of PostgreSQL: see asterism db status", .lasts = true});
+    }
+    co_return found;
+  }
+
   std::vector<ServiceRoute> routes() override {
     const RouteParts parts{.context = context_, .groups = groups_, .overseer = overseer_};
     std::vector<ServiceRoute> all = instance_routes(parts);
@@ -155,6 +174,7 @@ class DatabasesService final : public Service, public UserPrograms {
   ChangeDriver driver_{context_, groups_, overseer_};
   Gateway gateway_{context_, groups_, sessions_};
   DatabaseFeeds feeds_{context_, gateway_};
+  bool runs_servers_ = false;  // the service is on, and PostgreSQL is installed
 };
 
 }  // namespace

@@ -1,5 +1,6 @@
 #include "services/files/service/files_service.h"
 
+#include "front/service/node_data.h"
 #include "services/files/cluster_files.h"
 #include "services/files/defects.h"
 #include "services/files/hdfs/server.h"
@@ -20,7 +21,7 @@ namespace asterism {
 
 namespace {
 
-class FilesService final : public Service {
+class FilesService final : public Service, public NodeData {
  public:
   explicit FilesService(ServiceContext context) : context_(std::move(context)), files_(context_) {}
 
@@ -84,6 +85,23 @@ class FilesService final : public Service {
   }
   std::map<std::string, std::string> scope_names() const override { return {{names_scope, "the names of files"}}; }
   Task<bool> may_leave() override { return upkeep_.is_cleared(); }
+  /// The missing copies may be made on any node, so this one waits until no piece lacks any.
+  Task<Result<std::vector<Lack>>> lacks(bool has_lost_disk) override {
+    CO_TRY_STATUS(co_await upkeep_.check_disk());
+    if (!has_lost_disk && !upkeep_.awaits_copies()) co_return std::vector<Lack>();
+    CO_TRY(const LostPieces lost, co_await find_lost_pieces(files_));
+    if (lost.missing_copies > 0)
+      co_return std::vector<Lack>{{.what = "has lost pieces of files, which are being copied"}};
+    upkeep_.note_complete();
+    co_return std::vector<Lack>();
+  }
+  Task<Result<std::vector<std::string>>> only_copies(Effort effort) override {
+    std::vector<std::string> found;
+    if (effort == Effort::quick) co_return found;
+    CO_TRY(const uint64_t sole, co_await count_sole_pieces(files_));
+    if (sole > 0) found.push_back(fmt::format("some pieces of files ({})", sole));
+    co_return found;
+  }
 
  private:
   ServiceContext context_;

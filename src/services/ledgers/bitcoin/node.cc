@@ -25,14 +25,6 @@ Result<ledgers::PeerConversation*> BitcoinNode::open_chain(DurableMap& map) {
   return peers_.get();
 }
 
-Task<Result<bool>> BitcoinNode::was_used() {
-  const auto entries = co_await list(parts_.disk, parts_.folder);
-  if (!entries && entries.error().code == ErrorCode::not_found) co_return false;
-  if (!entries) co_return fail(entries.error());
-  // The cookie of the JSON-RPC server lies there too.
-  co_return std::ranges::any_of(*entries, &DirectoryEntry::directory);
-}
-
 Status BitcoinNode::disconnect(const Address& address) {
   const auto& all = peers_->all();
   const auto found = std::ranges::find_if(all, [&](const auto& peer) { return peer.second.address == address; });

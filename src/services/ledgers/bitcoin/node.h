@@ -35,8 +35,7 @@ class BitcoinNode {
   void stop() { node_.stop(); }
   void report(MetricsPage& page) const;
 
-  /// Whether the node has ever been awake. Errors: io.
-  Task<Result<bool>> was_used();
+  Task<Result<bool>> was_used() { return node_.was_used(); }
   /// Wakes the node. Before it has completed, nothing below may be used. Errors: corrupt, io, no_space; it may be tried
   /// again.
   Task<Status> open() { return node_.open(); }

@@ -4,13 +4,14 @@
 #include "services/ledgers/ledger_service_peers.h"
 #include "services/ledgers/ledger_service_routes.h"
 #include "services/ledgers/service/bitcoin_backup.h"
+#include "services/ledgers/service/chain_heights.h"
 
 namespace asterism::bitcoin {
 namespace {
 
 constexpr const char* peer_protocol = "bitcoin_p2p";
 
-class BitcoinService final : public Service {
+class BitcoinService final : public Service, public NodeData {
  public:
   explicit BitcoinService(ServiceContext context)
       : context_(std::move(context)),
@@ -57,6 +58,20 @@ class BitcoinService final : public Service {
   ServiceBackup* backup() override { return &backup_; }
   /// Untrusted peers have no replicas to compare.
   Task<std::vector<std::string>> verify(Instant) override { co_return std::vector<std::string>(); }
+  Task<Result<std::vector<Lack>>> lacks(bool has_lost_disk) override {
+    if (!has_lost_disk) co_return std::vector<Lack>();
+    co_return co_await heights_.lacks();
+  }
+  Task<Result<std::vector<std::string>>> only_copies(Effort) override {
+    std::vector<std::string> found;
+    CO_TRY(const bool was_used, co_await node_.was_used());
+    if (!was_used) co_return found;
+    CO_TRY_STATUS(co_await node_.open());
+    const size_t wallets = rpc_.wallets().stored().size();
+    if (wallets > 0)
+      found.push_back(wallets == 1 ? "its Bitcoin wallet" : fmt::format("its {} Bitcoin wallets", wallets));
+    co_return found;
+  }
 
  private:
   ServiceContext context_;
@@ -64,6 +79,11 @@ class BitcoinService final : public Service {
   Publisher publisher_;
   rpc::Server rpc_;
   BitcoinBackup backup_{context_, node_, rpc_};
+  ledgers::ChainHeights heights_{
+      context_,
+      {.name = "Bitcoin", .peer_port = peer_protocol, .method = ledgers::method::bitcoin_height, .own_height = [this] {
+         return ledgers::shared_height_of(node_);
+       }}};
 };
 
 }  // namespace

@@ -5,7 +5,8 @@
 
 namespace asterism::bitcoin {
 
-/// Ports: "bitcoin" for JSON-RPC, "bitcoin_p2p" for peers, "bitcoin_zmq" and "bitcoin_zmq_tx" for notifications.
+/// Ports: "bitcoin" for JSON-RPC, "bitcoin_p2p" for peers, "bitcoin_zmq" and "bitcoin_zmq_tx" for notifications. It is
+/// a NodeData too.
 std::unique_ptr<Service> make_bitcoin_service(ServiceContext context);
 
 }  // namespace asterism::bitcoin

@@ -9,6 +9,7 @@
 #include "services/ledgers/ledger_service_routes.h"
 #include "services/ledgers/service/bitcoin_backup.h"
 #include "services/ledgers/service/bitcoin_service.h"
+#include "services/ledgers/service/chain_heights.h"
 #include "services/ledgers/service/ethereum_backup.h"
 #include "services/ledgers/settings.h"
 #include "services/ledgers/simulation/workload.h"
@@ -33,7 +34,7 @@ ServiceContext with_memory_of_one_chain(ServiceContext context) {
   return context;
 }
 
-class LedgerService final : public Service {
+class LedgerService final : public Service, public NodeData {
  public:
   explicit LedgerService(ServiceContext context)
       : context_(with_memory_of_one_chain(std::move(context))),
@@ -42,6 +43,10 @@ class LedgerService final : public Service {
         ethereum_(context_, served()),
         bitcoin_(bitcoin::make_bitcoin_service(context_)) {
     if (!miner_) return;
+    mined_heights_.emplace(context_, ChainHeights::Chain{.name = "Ethereum",
+                                                         .peer_port = miner_protocol,
+                                                         .method = method::ethereum_height,
+                                                         .own_height = [this] { return shared_height_of(*miner_); }});
     context_.member.liveness.on_change([this](NodeId, bool up) {
       if (up) miner_->connections().look_for_neighbours();
     });
@@ -100,6 +105,14 @@ class LedgerService final : public Service {
   ServiceBackup* backup() override { return &backup_; }
   std::map<std::string, std::string> scope_names() const override { return {{chain_scope, "the developers' chain"}}; }
   Task<std::vector<std::string>> verify(Instant deadline) override { return chain_.verify(deadline); }
+  Task<Result<std::vector<Lack>>> lacks(bool has_lost_disk) override {
+    CO_TRY(std::vector<Lack> found, co_await bitcoin_data().lacks(has_lost_disk));
+    if (!found.empty() || !has_lost_disk || !mined_heights_) co_return found;
+    co_return co_await mined_heights_->lacks();
+  }
+  Task<Result<std::vector<std::string>>> only_copies(Effort effort) override {
+    return bitcoin_data().only_copies(effort);
+  }
 
  private:
   std::unique_ptr<mining::Node> make_miner() {
@@ -115,6 +128,7 @@ class LedgerService final : public Service {
                           .defects = context_.defects,
                           .memory_bytes = context_.memory_bytes / 2});
   }
+  NodeData& bitcoin_data() { return dynamic_cast<NodeData&>(*bitcoin_); }
   ServedChain& served() { return miner_ ? static_cast<ServedChain&>(*miner_) : chain_; }
 
   ServiceContext context_;
@@ -123,6 +137,7 @@ class LedgerService final : public Service {
   EthereumServer ethereum_;
   std::unique_ptr<Service> bitcoin_;
   LedgerBackup backup_{context_, chain_, miner_.get(), *bitcoin_->backup()};
+  std::optional<ChainHeights> mined_heights_;
 };
 
 }  // namespace

@@ -5,6 +5,7 @@
 #include "engine/base/utf8.h"
 #include "engine/runtime/timeout.h"
 #include "front/clients/connections.h"
+#include "front/service/node_data.h"
 #include "front/service/user_programs.h"
 #include "services/queues/admin/backup.h"
 #include "services/queues/admin/feeds.h"
@@ -61,7 +62,7 @@ std::string poison_warning(const proto::Poison& poison) {
                   id, poison.queue().name(), poison.queue().vhost(), poison.returns()));
 }
 
-class QueueService final : public Service, public UserPrograms {
+class QueueService final : public Service, public UserPrograms, public NodeData {
  public:
   explicit QueueService(ServiceContext context) : broker_(std::move(context)) {}
 
@@ -167,6 +168,11 @@ class QueueService final : public Service, public UserPrograms {
   ServiceBackup* backup() override { return &backup_; }
   Task<std::vector<std::string>> verify(Instant deadline) override { return broker_.groups.verify(deadline); }
   std::map<std::string, std::string> scope_names() const override { return {{"queues/", "the queues"}}; }
+  Task<Result<std::vector<std::string>>> only_copies(Effort) override {
+    std::vector<std::string> found;
+    if (broker_.groups.has_local_queues()) found.emplace_back("its local queues");
+    co_return found;
+  }
 
  private:
   Broker broker_;

@@ -41,6 +41,7 @@ class Node final : public ServedChain {
   void stop();
   void report(MetricsPage& page) const;
 
+  Task<Result<bool>> was_used() { return node_.was_used(); }
   /// Wakes the node. Before it has completed, chain() and peers() may not be used. Errors: corrupt, io, no_space; it
   /// may be tried again.
   Task<Status> open() { return node_.open(); }

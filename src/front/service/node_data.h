@@ -1,0 +1,40 @@
+// What a service adds to the answer whether a node may be stopped or wiped (node/clearance.h). The node looks after
+// shards and groups itself.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "engine/base/defects.h"
+#include "engine/base/result.h"
+#include "engine/runtime/task.h"
+
+namespace asterism {
+
+namespace defect {
+/// A planted bug: a service believes after a start that its data is on the disk, and looks only much later.
+inline constexpr Defect trust_new_disk{"trust_new_disk"};
+}  // namespace defect
+
+/// A Service derives from it too if it keeps anything on its node's disk that has no replicas, or has them outside
+/// shards and groups. Both calls are about this node alone, and are cancelled if they take long.
+class NodeData {
+ public:
+  struct Lack {
+    std::string what;    // follows the node's name: "is starting PostgreSQL"
+    bool lasts = false;  // until an operator acts
+  };
+  /// What this node should have and has not, or does not know yet that it has. No other node may go meanwhile.
+  /// `has_lost_disk`: the node stays `rebuilding` until it lacks only what lasts.
+  virtual Task<Result<std::vector<Lack>>> lacks(bool /*has_lost_disk*/) { co_return std::vector<Lack>(); }
+
+  /// `thorough` may take a time that grows with the data. `quick` leaves out what would.
+  enum class Effort : uint8_t { quick, thorough };
+  /// What a wipe of this node would lose, each as an object: "2 Bitcoin wallets".
+  virtual Task<Result<std::vector<std::string>>> only_copies(Effort) { co_return std::vector<std::string>(); }
+
+ protected:
+  ~NodeData() = default;
+};
+
+}  // namespace asterism
