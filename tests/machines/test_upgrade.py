@@ -9,7 +9,7 @@ import subprocess
 import tempfile
 
 import cluster as cluster_module
-from acknowledged import Writers
+from acknowledged import ALL, Writers
 from cluster import ASTERISM, ROOT, Cluster, command, own_status, wait_until
 from debian_machine import DATA, documented, give_login, repack, token_in
 from laptop_load import load_from
@@ -50,6 +50,31 @@ def test_every_service_is_written_while_the_nodes_of_957a154_are_upgraded(tmp_pa
             wait_until(lambda: all(level["active"] == level["supported"] > 17 for level in levels()), 60, "the newest level")
             writers.wait_for_progress("at the newest level")
         writers.check()
+
+
+def test_every_service_is_written_while_the_nodes_of_b3e2d856_are_upgraded(tmp_path, monkeypatch):
+    def check(name, *options):
+        return command("node", "check", name, *options, "--data", cluster.data)
+
+    monkeypatch.setattr(cluster_module, "ASTERISM", str(program_of("b3e2d856")))
+    with Cluster(tmp_path / "data") as cluster:
+        with Writers(cluster, kinds=ALL) as writers:
+            writers.wait_for_progress("before the upgrade")
+            monkeypatch.undo()
+            assert "earlier versions cannot" in check("n1").stderr
+            for number, node in enumerate(cluster.nodes):
+                if number > 0:
+                    wait_until(lambda: check(node["name"]).returncode == 0, 60, "the clearance", every=0.2)
+                if number == 1:
+                    assert "n3 runs an earlier version" in check("n1", "--wipe").stdout
+                assert command("node", "stop", node["name"], "--data", cluster.data, timeout=120).returncode == 0
+                cluster.start(number)
+                assert os.path.samefile(f"/proc/{node['pid']}/exe", ASTERISM)
+                writers.wait_for_progress(f"after the upgrade of {node['name']}")
+        writers.check()
+        wait_until(lambda: check("n1", "--wipe").returncode == 0, 60, "the clearance for a wipe", every=0.2)
+        verified = command("verify", "--data", cluster.data, timeout=180)
+        assert verified.returncode == 0, verified.stdout + verified.stderr
 
 
 def test_a_backlog_of_957a154_is_served_before_the_packs_that_follow_it(tmp_path, monkeypatch):
@@ -120,6 +145,6 @@ def test_clients_go_on_while_each_machine_of_d1cdf82_is_upgraded(debian_machines
             expected = {each.name: new_version if each in machines[:count] else None for each in machines}
             wait_until(lambda: {name: node.get("version") for name, node in machine.members().items()} == expected, 60,
                        f"status to show the versions {expected}", every=0.5)
-            print(machine.do("go on when all nodes are up"))
+            machine.wait_for_check()
             goes_on(machine.address, f"after the upgrade of {machine.name}")
     wait_until(lambda: machines[0].run("asterism", "verify", *DATA).returncode == 0, 180, "the replicas to agree", every=1)
