@@ -11,12 +11,14 @@
 #include "engine/runtime/real/core.h"
 #include "engine/runtime/real/process.h"
 #include "front/command/output.h"
+#include "front/service/node_data.h"
 #include "front/service/services.h"
 #include "simulator/datacenters.h"
 #include "simulator/defects.h"
 #include "simulator/emergencies.h"
 #include "simulator/ledgers/mining.h"
 #include "simulator/log/scale.h"
+#include "simulator/maintenance.h"
 #include "simulator/sickness.h"
 #include "simulator/stories/story.h"
 
@@ -39,7 +41,7 @@ struct SimOptions {
   int jobs = 1;
   std::vector<std::string> plant, set;
   std::string service, story;
-  bool miners = false, emergencies = false, datacenters = false, sickness = false;
+  bool miners = false, emergencies = false, datacenters = false, sickness = false, maintenance = false;
   bool json = false, until_failure = false, worker = false;
   bool recording = false;
 
@@ -77,6 +79,7 @@ RunResult run_seed(const SimOptions& options, const RunOptions& one) {
   if (options.datacenters || std::ranges::any_of(defect::of_datacenters, is_planted))
     return simulation::run_datacenters(one);
   if (options.sickness || std::ranges::any_of(defect::of_sickness, is_planted)) return simulation::run_sickness(one);
+  if (options.maintenance || is_planted(defect::trust_new_disk)) return simulation::run_maintenance(one);
   if (options.emergencies || std::ranges::any_of(defect::of_emergencies, is_planted))
     return simulation::run_emergencies(one);
   return simulation::run_cluster(one);
@@ -285,6 +288,7 @@ Status SimRunner::start(Worker& worker) {
   if (options_.emergencies) spawning.arguments.emplace_back("--emergencies");
   if (options_.datacenters) spawning.arguments.emplace_back("--datacenters");
   if (options_.sickness) spawning.arguments.emplace_back("--sickness");
+  if (options_.maintenance) spawning.arguments.emplace_back("--maintenance");
   if (options_.tells_all()) spawning.arguments.emplace_back("--story");
   TRY(const Child child, spawn(spawning));
   worker.reader = read_lines(core_, child.pipe,
@@ -483,10 +487,12 @@ void add_sim(CLI::App& app, Chosen& chosen) {
                 "Lose disks and machines for good, and have an operator do what status says");
   sim->add_flag("--datacenters", options->datacenters, "Run all services in three datacenters, and lose one");
   sim->add_flag("--sickness", options->sickness, "Run all services while one machine has a sick disk, clock or link");
+  sim->add_flag("--maintenance", options->maintenance,
+                "Have an operator upgrade, wipe and restart all nodes in turn, as fast as they allow");
   sim->add_option("--scale", options->scale, "Run one cluster of so many nodes: it stands idle, grows and loses a rack")
       ->check(CLI::Range(simulation::ScaleOptions::nodes_least, simulation::ScaleOptions::nodes_most))
       ->excludes("--seeds", "--nodes", "--seconds", "--jobs", "--service", "--miners", "--emergencies", "--datacenters",
-                 "--sickness");
+                 "--sickness", "--maintenance");
   sim->add_option("--story", options->story,
                   "Print all that happened, also in runs that pass; or tell the story of that name; `list` names them")
       ->type_name("[NAME]")

@@ -6,22 +6,25 @@
 
 namespace asterism::simulation {
 
-AllServicesRun::AllServicesRun(const RunOptions& options, Duration between_datacenters)
+AllServicesRun::AllServicesRun(const RunOptions& options, const Plan& plan)
     : options_(options), simulation_(options.seed, {.log_level = options.log_level}), random_(simulation_.stream(1)) {
   ClusterShape shape;
   shape.nodes = options.nodes.value_or(static_cast<uint32_t>(random_.between(3, 8)));
   shape.clients = datacenter_count;
   shape.places = choose_places(shape.nodes);
-  shape.between_datacenters = between_datacenters;
+  shape.between_datacenters = plan.between_datacenters;
   shape.tuning.background_compaction = false;
   shape.tuning.memtable_bytes = shape.tuning.state_bytes = shape.tuning.wal_segment_bytes = 256 << 10;
   shape.tuning.tokens_per_node = 2;
   shape.tuning.defects = options.defects;
-  shape.has_models = options.defects.empty();  // see Run::choose_models()
+  shape.founders_level = plan.founders_level;
+  shape.has_models =
+      options.defects.empty() && plan.founders_level == newest_feature_level;  // see Run::choose_models()
   cluster_ = std::make_unique<SimulatedCluster>(simulation_, shape, journal_);
   workloads_.push_back(std::make_unique<SpreadRowLoad>(*cluster_, verdict_));
   for (const ServiceDescriptor& service : all_services())
-    if (service.make_workload != nullptr && !cluster_->config(0).is_off(service))
+    if (service.make_workload != nullptr && !cluster_->config(0).is_off(service) &&
+        !plan.idle_services.contains(service.name))
       workloads_.push_back(service.make_workload(*cluster_, verdict_, random_));
 }
 
@@ -60,15 +63,13 @@ bool AllServicesRun::await_each(const char* what, Task<void> (Workload::*step)()
   });
 }
 
-bool AllServicesRun::wait_until_formed() {
-  const auto is_formed = [&] {
-    return cluster_->all_serving() && cluster_->freshest()->cluster().level() == newest_feature_level;
-  };
+bool AllServicesRun::wait_until_formed(FeatureLevel level) {
+  const auto is_formed = [&] { return cluster_->all_serving() && cluster_->freshest()->cluster().level() == level; };
   return wait("every node serving", is_formed, step_limit);
 }
 
 bool AllServicesRun::begin_load() {
-  if (!wait_until_formed() || !await_each("the set-up", &Workload::set_up)) return false;
+  if (!wait_until_formed(cluster_->founders_level()) || !await_each("the set-up", &Workload::set_up)) return false;
   for (const auto& workload : workloads_) workload->start();
   simulation_.run_for(sim::random_between(random_, options_.faults_for / 3, options_.faults_for));
   return true;

@@ -16,15 +16,20 @@ class AllServicesRun {
   RunResult go();
 
  protected:
-  /// Client K is in datacenter K. `between_datacenters` is the time one way.
-  AllServicesRun(const RunOptions& options, Duration between_datacenters);
+  struct Plan {
+    Duration between_datacenters{0};  // one way
+    FeatureLevel founders_level = newest_feature_level;
+    std::set<std::string_view> idle_services{};  // they are on, and get no workload
+  };
+  /// Client K is in datacenter K.
+  AllServicesRun(const RunOptions& options, const Plan& plan);
 
   /// What happens to the cluster, from begin_load() on.
   virtual void play() = 0;
 
   bool wait(const std::string& what, const std::function<bool()>& condition, Duration limit);
   bool await(const std::string& what, size_t client, Task<void> task);
-  bool wait_until_formed();
+  bool wait_until_formed(FeatureLevel level = newest_feature_level);
   /// Forms the cluster, starts the workloads, and lets them run for a while.
   bool begin_load();
   /// Each workload completes a further operation within the limit.

@@ -14,7 +14,8 @@ constexpr Duration become_local_limit = 150s;
 
 class DatacenterRun final : public AllServicesRun {
  public:
-  explicit DatacenterRun(const RunOptions& options) : AllServicesRun(options, datacenter_round_trip / 2) {}
+  explicit DatacenterRun(const RunOptions& options)
+      : AllServicesRun(options, {.between_datacenters = datacenter_round_trip / 2}) {}
 
  private:
   void play() override;

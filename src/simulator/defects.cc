@@ -1,6 +1,7 @@
 #include "simulator/defects.h"
 
 #include "engine/cluster/defects.h"
+#include "front/service/node_data.h"
 #include "front/service/services.h"
 #include "node/backups.h"
 
@@ -14,6 +15,7 @@ std::vector<Defect> all_defects() {
   std::ranges::copy(defect::of_sickness, std::back_inserter(all));
   all.push_back(defect::trust_own_clock);
   all.push_back(defect::restore_without_rest);
+  all.push_back(defect::trust_new_disk);
   for (const ServiceDescriptor& service : all_services()) std::ranges::copy(service.defects, std::back_inserter(all));
   return all;
 }

@@ -40,8 +40,6 @@ constexpr double models_share = 0.25;        // of the runs without upgrades
 constexpr double restores_share = 0.6;       // of the runs without upgrades and definitions
 constexpr double lone_upgrades_share = 0.2;  // of the other runs, in which the nodes are only upgraded
 constexpr uint64_t services_least = 2, services_most = 3;
-/// Of the oldest release that has all services.
-constexpr FeatureLevel services_feature_level = 17;
 
 /// Faults of kinds that say nothing of how hard a run was.
 bool is_fault(sim::Fault fault) {

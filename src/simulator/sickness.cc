@@ -24,7 +24,8 @@ RunOptions smaller(RunOptions options) {
 class SicknessRun final : public AllServicesRun {
  public:
   explicit SicknessRun(const RunOptions& options)
-      : AllServicesRun(smaller(options), link_delay), sickness_(static_cast<Sickness>(options.seed % sickness_count)) {}
+      : AllServicesRun(smaller(options), {.between_datacenters = link_delay}),
+        sickness_(static_cast<Sickness>(options.seed % sickness_count)) {}
 
  private:
   void play() override;
