@@ -40,6 +40,7 @@ quick_test(keys keys.redis 90 keys tests/keys/test_redis.py)
 quick_test(keys keys.zookeeper 120 keys tests/keys/test_zookeeper.py)
 quick_test(databases databases.clients 90 databases tests/databases/test_databases.py)
 quick_test(databases databases.faults 120 databases tests/databases/test_database_faults.py -m "not long")
+quick_test(databases databases.damage 120 databases tests/databases/test_damage.py -m "not long")
 quick_test(streams streams.views 120 streams tests/streams/test_views.py)
 quick_test(streams streams.faults 120 streams tests/streams/test_stream_faults.py -m "not long")
 quick_test(content content.clients 120 content tests/content --ignore tests/content/test_peers.py -m "not long")
@@ -127,6 +128,7 @@ python_test(databases.instances 500 databases tests/databases/test_instances.py)
 python_test(databases.frameworks 300 databases tests/databases/test_frameworks.py)
 python_test(databases.transfer 400 databases tests/databases/test_database_transfer.py)
 python_test(databases.more_faults 300 databases tests/databases/test_database_faults.py -m long)
+python_test(databases.more_damage 600 databases tests/databases/test_damage.py -m long)
 python_test(streams.clients 120 streams tests/streams --ignore tests/streams/test_stream_faults.py
             --ignore tests/streams/test_random_sql.py --ignore tests/streams/test_views.py
             --ignore tests/streams/test_large_statements.py --ignore tests/streams/test_feeds.py

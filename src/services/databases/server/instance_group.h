@@ -9,7 +9,8 @@ namespace asterism::databases {
 
 namespace method {
 inline constexpr RpcMethod group = 1200, report = 1201, query = 1202, open_session = 1203, cancel = 1204,
-                           tunnel_data = 1205, tunnel_close = 1206, tunnel_list = 1207, do_step = 1208, rebuild = 1209;
+                           tunnel_data = 1205, tunnel_close = 1206, tunnel_list = 1207, do_step = 1208, rebuild = 1209,
+                           check_base = 1210;
 }  // namespace method
 
 template <class Message>

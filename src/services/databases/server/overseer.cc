@@ -28,6 +28,17 @@ std::string Survey::trouble_of_all_but(NodeId left_out) const {
   return trouble;
 }
 
+std::map<NodeId, std::string> Survey::objections() const {
+  std::map<NodeId, std::string> found;
+  for (const auto& [node, report] : servers) {
+    if (!report) continue;
+    const proto::Testimony& testimony = report->on_newest_base();
+    if (testimony.verdict() == proto::Testimony::OBJECTS && testimony.base() == newest_base(instance))
+      found[node] = testimony.words();
+  }
+  return found;
+}
+
 Overseer::Overseer(const ServiceContext& context, Groups& groups)
     : context_(context), groups_(groups), tasks_(context.executor) {
   if (context.programs == nullptr) return;
@@ -91,6 +102,23 @@ Task<Overseer::Surveys> Overseer::survey_all(Groups::DirectoryView directory, Du
   for (auto& [instance, found] : all) surveying.spawn(survey_one(instance.number(), found));
   co_await surveying.join();
   co_return all;
+}
+
+Task<Status> Overseer::check_dispensable(InstanceGroup& group, NodeId node) {
+  // A server that hangs never ends its check, and must be replaceable.
+  const Instant patient_until = context_.executor.now() + oversight_limit;
+  for (;; co_await sleep_for(switch_poll)) {
+    CO_TRY(const Survey found, co_await survey(group, oversight_limit));
+    const auto server = found.servers.find(node ? node : NodeId{found.instance.primary()});
+    if (server == found.servers.end() || !server->second) co_return Status();  // no server is there to be lost
+    const bool is_checking = server->second->on_newest_base().verdict() == proto::Testimony::CHECKING;
+    if (is_checking && context_.executor.now() < patient_until) continue;
+    const std::map<NodeId, std::string> objections = found.objections();
+    if (objections.size() != 1 || !objections.contains(server->first)) co_return Status();
+    co_return fail(ErrorCode::invalid_argument,
+                   "the server of {} would be built anew, and only it has {}: see asterism db status",
+                   context_.member.cluster.name_of(server->first), objections.begin()->second);
+  }
 }
 
 Task<Result<NodeId>> Overseer::switch_over(InstanceGroup& group, NodeId target) {

@@ -13,6 +13,8 @@ struct Survey {
 
   /// That of one server, if all others that answer have trouble too. Otherwise empty.
   std::string trouble_of_all_but(NodeId left_out) const;
+  /// The servers that have pages which the newest base backup lacks, each with the words for them.
+  std::map<NodeId, std::string> objections() const;
   uint64_t lag_bytes(const proto::Report& standby) const {
     return instance.wal_end() - std::min(instance.wal_end(), standby.replayed());
   }
@@ -29,6 +31,9 @@ class Overseer {
   using Surveys = std::vector<std::pair<Directory::Entry, Result<Survey>>>;
   /// Of all instances at once.
   Task<Surveys> survey_all(Groups::DirectoryView directory, Duration limit);
+  /// Whether the node's server may be built anew; without a node, the primary. Errors: invalid_argument if it alone
+  /// has pages that the base backup lacks.
+  Task<Status> check_dispensable(InstanceGroup& group, NodeId node);
   // These yield the new primary once it serves, and have no time limit of their own.
   /// Without a target it takes the standby with the least lag. Errors: invalid_argument if no such standby is ready.
   Task<Result<NodeId>> switch_over(InstanceGroup& group, NodeId target);

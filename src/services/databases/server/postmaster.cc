@@ -6,6 +6,7 @@
 #include "services/databases/defects.h"
 #include "services/databases/server/scripts.h"
 #include "services/databases/settings.h"
+#include "services/databases/state/directory.h"
 #include "services/databases/state/server_settings.h"
 
 namespace asterism::databases {
@@ -40,6 +41,11 @@ void Postmaster::kill() {
   server_.reset();
 }
 
+std::string Postmaster::in_command() const {
+  return fmt::format("{}{}", context.member.cluster.name_of(context.self),
+                     group.number == main_number ? "" : " --instance NAME");
+}
+
 ProgramOptions Postmaster::options_of(const char* script) const {
   return {.arguments = {"/bin/sh", "-ec", script::enter, "sh", folder_, script},
           .environment = {fmt::format("PROGRAMS={}", context.settings.text(programs_folder)),
@@ -66,6 +72,19 @@ Task<Status> Postmaster::finish(Program& script) {
   if (ending.succeeded()) co_return Status();
   std::ranges::replace(said, '\n', ' ');
   co_return fail(ErrorCode::io, "a program has failed: {}", to_utf8(said));
+}
+
+Task<Status> Postmaster::feed_base(Program& script, proto::Base base) {
+  Status status;
+  for (uint64_t number = 0; number < base.pieces() && status; ++number) {
+    Result<Bytes> piece = read_piece(group.map(), base.id(), number);
+    if (!piece)
+      status = fail(piece.error());
+    else if (!co_await write(script, std::move(*piece)))
+      break;  // finish() says why
+  }
+  script.close_input();
+  co_return status;
 }
 
 Task<Status> Postmaster::run(const char* script, std::vector<std::string> variables) {

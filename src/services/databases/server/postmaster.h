@@ -28,10 +28,14 @@ class Postmaster {
   void kill();
   /// For how long the server may be silent. It is long where no standby could take over.
   Duration patience() const { return group.replicas().size() > 1 ? 5s : 60s; }
+  /// The arguments that name this server in a command of `asterism db`.
+  std::string in_command() const;
 
   // For those of scripts.h. An error has the end of the script's standard error. `variables`: each NAME=value.
   Result<std::unique_ptr<Program>> launch(const char* script, std::vector<std::string> variables = {});
   static Task<Status> finish(Program& script);
+  /// Writes the base backup from this node's replica to the script's input, and closes that. Errors: not_found.
+  Task<Status> feed_base(Program& script, proto::Base base);
   Task<Status> run(const char* script, std::vector<std::string> variables = {});
 
   /// `socket`: one of scripts.h.

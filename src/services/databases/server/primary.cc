@@ -1,13 +1,12 @@
 #include "services/databases/server/primary.h"
 
-#include "engine/runtime/programs.h"
 #include "engine/runtime/timeout.h"
 #include "services/databases/defects.h"
 #include "services/databases/server/scripts.h"
 
 namespace asterism::databases {
 
-static constexpr Duration start_poll = 20ms, base_retry = 10s;
+static constexpr Duration start_poll = 20ms;
 /// The columns of IDENTIFY_SYSTEM.
 static constexpr size_t system_id_column = 0, flushed_column = 2, identity_columns = 3;
 
@@ -38,8 +37,8 @@ Task<Status> Primary::start(Instance claimed) {
   server_.supervise(wal_.run(std::move(*logged_in), position, is_promoted));
 
   CO_TRY_STATUS(co_await await_group());
-  if (!is_promoted) CO_TRY_STATUS(co_await store_base());
-  server_.supervise(keep_base());
+  if (!is_promoted) CO_TRY_STATUS(co_await bases_.store());
+  server_.supervise(bases_.run());
   co_return Status();
 }
 
@@ -121,47 +120,6 @@ Task<Status> Primary::settle_early_commits() {
     gate_.settle(early_commits);
     server_.group.changed.wake_all();
   }
-}
-
-Task<Status> Primary::keep_base() {
-  while (true) {
-    CO_TRY_STATUS(co_await server_.until([this] { return is_base_due(wal_.instance); }));
-    const Status stored = co_await store_base();
-    trouble_ = stored ? "" : "the WAL grows, since no base backup is stored: " + stored.error().message;
-    if (stored) continue;
-    server_.context.log.warning("{}", trouble_);
-    co_await sleep_for(base_retry);
-  }
-}
-
-Task<Status> Primary::store_base() {
-  Command begin, end;
-  begin.set_begin_base(true);
-  CO_TRY_STATUS(co_await wal_.propose(begin));
-  CO_TRY(const auto packer, server_.launch(script::pack));
-  CO_TRY_STATUS(co_await store_pieces(*packer));
-  CO_TRY_STATUS(co_await Postmaster::finish(*packer));
-
-  CO_TRY(const auto link, co_await server_.log_in(Postmaster::Use::sql));
-  CO_TRY(const TextRow size, co_await link->query("SELECT sum(pg_database_size(oid)) FROM pg_database", 1));
-  CO_TRY(const uint64_t data_bytes, parse_unsigned(size[0]));
-  CO_TRY(const uint64_t consistent_at, co_await await_group());
-  end.mutable_end_base()->set_end(consistent_at);
-  end.mutable_end_base()->set_data_bytes(data_bytes);
-  co_return co_await wal_.propose(end);
-}
-
-Task<Status> Primary::store_pieces(Program& packer) {
-  for (bool has_ended = false; !has_ended;) {
-    Command command;
-    while (!has_ended && command.base_piece().size() < piece_bytes) {
-      CO_TRY(const Bytes more, co_await read(packer, ProgramOutput::standard));
-      command.mutable_base_piece()->append(more);
-      has_ended = more.empty();
-    }
-    if (!command.base_piece().empty()) CO_TRY_STATUS(co_await wal_.propose(std::move(command)));
-  }
-  co_return Status();
 }
 
 }  // namespace asterism::databases

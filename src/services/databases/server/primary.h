@@ -1,29 +1,26 @@
 // What the node of the primary does: it stores WAL and base backups in the group, and guards the answers to clients.
 #pragma once
 
-#include "services/databases/server/wal_receiver.h"
+#include "services/databases/server/base_keeper.h"
 
 namespace asterism::databases {
 
 class Primary {
  public:
-  explicit Primary(Postmaster& server) : server_(server) {}
+  Primary(Postmaster& server, Witness& witness)
+      : server_(server), bases_(server, wal_, witness, [this] { return await_group(); }) {}
 
   /// `claimed` is the outcome of this node's claim. The server was just promoted; or it starts on a new folder, if the
   /// instance has no base backup. Completes when the group holds all that the server has.
   Task<Status> start(Instance claimed);
   /// Completes when all answers that were read from the server before the call may go to their clients.
   Task<Status> admit_answers();
-  /// Why the latest base backup has failed, if it has.
-  const std::string& trouble() const { return trouble_; }
+  const std::string& trouble() const { return bases_.trouble(); }
 
  private:
   Task<Result<uint64_t>> begin_data(Link& link);
   Task<Result<uint64_t>> flushed_position();
   Task<Result<uint64_t>> await_group();
-  Task<Status> store_base();
-  Task<Status> store_pieces(Program& packer);
-  Task<Status> keep_base();
   Task<Status> keep_lease();
   Task<Status> settle_early_commits();
 
@@ -31,7 +28,7 @@ class Primary {
   Gate gate_;
   uint64_t tickets_ = 0;  // taken so far
   WalReceiver wal_{server_, gate_};
-  std::string trouble_;
+  BaseKeeper bases_;
 };
 
 }  // namespace asterism::databases

@@ -62,11 +62,20 @@ Task<void> ServerKeeper::keep_running(ServerPrograms& programs) {
 
 Task<Status> ServerKeeper::become_primary(ServerRun& run) {
   Postmaster& server = run.server;
+  // Servers that start together with this one wait until it knows whether its folder is of use.
+  if (may_resume_) run.witness.open(0);
   const bool resumes = std::exchange(may_resume_, false) && co_await run.standby.try_to_resume();
-  if (!resumes) CO_TRY_STATUS(co_await server.run(script::clear));
+  if (!resumes) {
+    run.witness.close();
+    CO_TRY_STATUS(co_await server.run(script::clear));
+  }
   const auto has_data = [this] { return !group_.known().bases().empty(); };
   CO_TRY_STATUS(co_await server.until([&] { return has_data() || (may_claim_ && is_vacant(group_.known())); }));
   const bool is_new = !has_data();
+  if (!is_new && !resumes) {
+    CO_TRY_STATUS(co_await await_sound_base(run));
+    run.witness.open(newest_base(group_.known()));
+  }
   Task<Result<Instance>> election = is_new ? claim(run) : follow_until_elected(run);
   CO_TRY(Instance claimed, co_await std::move(election));
   const Instant former_lease_end = context_.executor.now() + Gate::takeover_wait;
@@ -87,6 +96,21 @@ Task<Status> ServerKeeper::become_primary(ServerRun& run) {
   co_return Status();
 }
 
+/// Waits while another server objects to the replica's newest base backup, or is checking it.
+Task<Status> ServerKeeper::await_sound_base(ServerRun& run) {
+  const Instant began = context_.executor.now();
+  for (;; co_await sleep_for(restart_delay_least)) {
+    const std::map<NodeId, Testimony> testimonies = co_await hear_servers(context_.member, group_);
+    CO_TRY_STATUS(run.server.status());
+    if (group_.known().bases().empty())
+      co_return fail(ErrorCode::wrong_epoch, "this node's replica has moved or was replaced");
+    const proto::Base& base = *group_.known().bases().rbegin();
+    const bool is_patient = context_.executor.now() - began < check_patience(base);
+    const auto holds_up = [&](const auto& each) { return holds_up_building(each.second, base.id(), is_patient); };
+    if (std::ranges::none_of(testimonies, holds_up)) co_return Status();
+  }
+}
+
 Task<Result<Instance>> ServerKeeper::follow_until_elected(ServerRun& run) {
   run.following_since = context_.executor.now();
   CO_TRY_STATUS(co_await run.standby.start());
@@ -94,6 +118,7 @@ Task<Result<Instance>> ServerKeeper::follow_until_elected(ServerRun& run) {
   run.role = Report::STANDBY;
   trouble_.clear();
   run.server.supervise(run.server.follow_settings());
+  run.server.supervise(run.witness.run());
   const auto is_open = [this] { return may_claim_ && is_vacant(group_.known()); };
   while (true) {
     CO_TRY_STATUS(co_await run.server.until([&] { return is_open() || run.server.needs_restart(); }));
@@ -144,12 +169,23 @@ Status ServerKeeper::check_creation() const {
   return fail(ErrorCode::unavailable, "{}", trouble_);
 }
 
+std::string ServerKeeper::trouble_of_running() const {
+  const Testimony testimony = run_->witness.on_newest();
+  if (testimony.verdict() != Testimony::OBJECTS || !run_->primary.trouble().empty()) return run_->primary.trouble();
+  const std::string remedy = run_->role == Report::PRIMARY ? "A new one is being stored"
+                                                           : "Run asterism db switchover " + run_->server.in_command() +
+                                                                 ", which stores a new one";
+  return fmt::format("no server is built from the base backup, since it lacks {}, which this server has. {}",
+                     testimony.words(), remedy);
+}
+
 Report ServerKeeper::report() const {
   Report report;
   // A failed start says nothing about an instance that has taken the group since.
   if (!trouble_generation_ || trouble_generation_ == group_.known().generation()) report.set_trouble(trouble_);
   if (!run_) return report;
-  if (run_->role != Report::STARTING) report.set_trouble(run_->primary.trouble());
+  if (run_->role != Report::STARTING) report.set_trouble(trouble_of_running());
+  *report.mutable_on_newest_base() = run_->witness.on_newest();
   report.set_role(run_->role);
   report.set_epoch(run_->epoch);
   report.set_replayed(run_->standby.replayed());

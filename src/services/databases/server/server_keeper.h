@@ -17,8 +17,9 @@ struct ServerRun {
 
   Postmaster server;
   Standby standby{server};
-  Primary primary{server};
   Catalog catalog{server};
+  Witness witness{server, standby, catalog};
+  Primary primary{server, witness};
   Report::Role role = Report::STARTING;
   uint64_t epoch = 0;  // that it has claimed, or is claiming
   uint32_t sessions = 0;
@@ -53,9 +54,11 @@ class ServerKeeper {
  private:
   Task<void> keep_running(ServerPrograms& programs);
   Task<Status> become_primary(ServerRun& run);
+  Task<Status> await_sound_base(ServerRun& run);
   Task<Result<Instance>> follow_until_elected(ServerRun& run);
   Task<Result<Instance>> claim(ServerRun& run);
   void end_run();
+  std::string trouble_of_running() const;
 
   const ServiceContext& context_;
   InstanceGroup& group_;

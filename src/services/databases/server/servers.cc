@@ -18,6 +18,7 @@ Servers::Servers(const ServiceContext& context, Groups& groups) {
     keeper_of(call).rebuild();
     return finished<Result<Bytes>>(Bytes());
   });
+  context.member.rpc.handle(method::check_base, [this](RpcRequest call) { return finished(check_base(call.payload)); });
   context.member.rpc.handle(method::query, [this](RpcRequest call) -> Task<Result<Bytes>> {
     co_return co_await with_deadline(call.deadline, run_query(std::move(call.payload)));
   });
@@ -26,6 +27,12 @@ Servers::Servers(const ServiceContext& context, Groups& groups) {
 Result<std::shared_ptr<ServerRun>> Servers::serving_as(uint32_t number, Report::Role role) const {
   if (number >= instances_max) return fail(ErrorCode::invalid_argument, "there is no such instance");
   return keepers_[number].serving_as(role);
+}
+
+Result<Bytes> Servers::check_base(BytesView request) {
+  TRY(const proto::BaseCheck check, parse_message<proto::BaseCheck>(request));
+  TRY(const auto run, serving_as(check.instance(), Report::STANDBY));
+  return run->witness.on_upload(check).SerializeAsString();
 }
 
 Task<Result<Bytes>> Servers::run_query(Bytes request) {

@@ -20,6 +20,7 @@ class Servers {
   ServerKeeper& keeper_of(const RpcRequest& call) {
     return keepers_[parse_unsigned(call.payload).value_or(0) % instances_max];
   }
+  Result<Bytes> check_base(BytesView request);
   Task<Result<Bytes>> run_query(Bytes request);
 
   std::deque<ServerKeeper> keepers_;

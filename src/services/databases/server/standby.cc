@@ -1,7 +1,6 @@
 #include "services/databases/server/standby.h"
 
 #include "engine/runtime/io.h"
-#include "engine/runtime/programs.h"
 #include "engine/runtime/timeout.h"
 #include "services/databases/server/scripts.h"
 
@@ -51,11 +50,7 @@ Task<Status> Standby::start() {
 
 Task<Status> Standby::unpack(proto::Base base) {
   CO_TRY(const auto tar, server_.launch(script::unpack, {origin()}));
-  for (uint64_t number = 0; number < base.pieces(); ++number) {
-    CO_TRY(Bytes piece, read_piece(group_.map(), base.id(), number));
-    if (!co_await write(*tar, std::move(piece))) break;  // finish() says why
-  }
-  tar->close_input();
+  CO_TRY_STATUS(co_await server_.feed_base(*tar, base));
   co_return co_await Postmaster::finish(*tar);
 }
 

@@ -4,6 +4,7 @@
 #include "engine/storage/prefixed_map.h"
 #include "front/groups/group_set_format.h"
 #include "services/databases/changes/instance_copy.h"
+#include "services/databases/server/witness.h"
 
 namespace asterism::databases {
 
@@ -23,6 +24,18 @@ static Task<Result<Instance>> begin_restore(InstanceGroup& group, std::string na
     Result<Instance> begun = co_await group.propose(target.epoch(), command, restore_step_limit);
     // A node may have claimed the group meanwhile.
     if (begun || begun.error().code != ErrorCode::wrong_epoch) co_return begun;
+  }
+}
+
+/// Servers that have just started may still be checking the base backup.
+static Task<std::map<NodeId, Testimony>> await_testimonies(Member& member, InstanceGroup& group) {
+  constexpr Duration limit = 10s, pause = 200ms;
+  const Instant deadline = member.ports.executor.now() + limit;
+  const auto is_checking = [](const auto& each) { return each.second.verdict() == Testimony::CHECKING; };
+  for (;; co_await sleep_for(pause)) {
+    std::map<NodeId, Testimony> testimonies = co_await hear_servers(member, group);
+    if (std::ranges::none_of(testimonies, is_checking) || member.ports.executor.now() >= deadline)
+      co_return testimonies;
   }
 }
 
@@ -48,6 +61,7 @@ Task<BackupPlan> InstanceBackup::plan(Instant deadline) {
 Task<Status> InstanceBackup::save(std::string part, BackupWriter& out) {
   CO_TRY(const auto directory, co_await groups_.fetch_directory(restore_step_limit));
   CO_TRY(const uint32_t number, instance_named(*directory, part));
+  const std::map<NodeId, Testimony> testimonies = co_await await_testimonies(member_, groups_.instance(number));
   const ShardId id = groups_.instance(number).id();
   CO_TRY_STATUS(co_await member_.local_groups.read_barrier(id));
   co_await member_.local_groups.between_entries(id);
@@ -65,7 +79,13 @@ Task<Status> InstanceBackup::save(std::string part, BackupWriter& out) {
     co_return co_await out.add(is_head ? part : "", command.SerializeAsString());
   };
   if (!instance.bases().empty()) CO_TRY_STATUS(co_await copy_instance(instance, ask, add));
-  co_return frozen.status();
+  CO_TRY_STATUS(frozen.status());
+  for (const auto& [node, testimony] : testimonies)
+    if (testimony.verdict() == Testimony::OBJECTS && testimony.base() == newest_base(instance)) {
+      out.lacks(fmt::format("{} of PostgreSQL's instance {}: see asterism db status", testimony.words(), part));
+      break;
+    }
+  co_return Status();
 }
 
 Task<Status> InstanceBackup::check(RestoreOrder, BackupReader& heads) {

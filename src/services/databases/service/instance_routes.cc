@@ -117,6 +117,7 @@ Task<Result<json::object>> serve_rebuild(RouteParts parts, JsonCall& call) {
   CO_TRY(const Survey found, co_await parts.overseer.survey(*chosen.group, survey_limit));
   if (!found.servers.contains(node))
     co_return fail(ErrorCode::not_found, "{} has no server of the instance", call.text("node"));
+  CO_TRY_STATUS(co_await parts.overseer.check_dispensable(*chosen.group, node));
   const Instant deadline = parts.context.executor.now() + survey_limit;
   CO_TRY_STATUS(co_await member.rpc.call(node, method::rebuild, std::to_string(chosen.group->number), deadline));
   co_return json::object();
@@ -127,6 +128,8 @@ Task<Result<json::object>> serve_switchover(RouteParts parts, JsonCall& call) {
   const std::string name = call.text("node");
   CO_TRY(const NodeId target, name.empty() ? NodeId() : node_named(cluster, name));
   CO_TRY(const ChosenInstance chosen, co_await choose_instance(parts, call));
+  const bool stays = target && target.value == chosen.group->known().primary();
+  if (!stays) CO_TRY_STATUS(co_await parts.overseer.check_dispensable(*chosen.group, {}));
   Task<Result<NodeId>> switching =
       call.flag("restart") ? parts.overseer.restart(*chosen.group) : parts.overseer.switch_over(*chosen.group, target);
   const Result<NodeId> primary = co_await with_timeout(route_limit, std::move(switching));

@@ -1,5 +1,6 @@
 #include "services/databases/service/row_comparison.h"
 
+#include <fmt/ranges.h>
 #include <boost/json.hpp>
 
 #include "services/databases/server/servers.h"
@@ -93,14 +94,32 @@ class RowComparison {
     co_return digests;
   }
 
+  /// Empty if the servers that have compared the table agree.
+  std::string describe(std::string_view table, const Digests& digests) const {
+    std::map<std::string, std::vector<std::string>> holders;  // by digest
+    for (const auto& [node, tables] : digests)
+      if (const json::value* digest = tables.if_contains(table))
+        holders[json::serialize(*digest)].emplace_back(member_.cluster.name_of(node));
+    if (holders.size() < 2) return "";
+    const auto has_majority = [&](const auto& each) { return 2 * each.second.size() > digests.size(); };
+    const bool is_decided = std::ranges::any_of(holders, has_majority);
+    std::vector<std::string> findings, outvoted;
+    for (const auto& each : holders) {
+      findings.push_back(fmt::format("{} on {}", each.first, fmt::join(each.second, " and ")));
+      if (is_decided && !has_majority(each)) std::ranges::copy(each.second, std::back_inserter(outvoted));
+    }
+    std::string line =
+        fmt::format("the table {} of the database {} has {}", table, query_.database(), fmt::join(findings, ", and "));
+    for (const std::string& name : outvoted)
+      line += fmt::format("; {0} differs from the majority: run asterism db rebuild {0}{1}", name,
+                          query_.instance() == main_number ? "" : " --instance NAME");
+    return line;
+  }
+
   std::set<std::string> unequal(const Digests& digests) const {
     std::set<std::string> lines;
-    for (const NodeId node : standbys_)
-      for (const auto& [table, digest] : digests.at(primary_))
-        if (const json::value* other = digests.at(node).if_contains(table); other != nullptr && *other != digest)
-          lines.insert(fmt::format("the table {} of the database {} has {} on {}, and {} on {}", std::string(table),
-                                   query_.database(), json::serialize(digest), member_.cluster.name_of(primary_),
-                                   json::serialize(*other), member_.cluster.name_of(node)));
+    for (const auto& [table, digest] : digests.at(primary_))
+      if (std::string line = describe(table, digests); !line.empty()) lines.insert(std::move(line));
     return lines;
   }
 
@@ -125,6 +144,9 @@ class RowComparison {
 
 Task<std::vector<std::string>> compare_rows(Member& member, InstanceGroup& group, Survey found, Instant deadline) {
   RowComparison comparison(member, group.number, found, deadline);
+  for (const auto& [node, loss] : found.objections())
+    comparison.differences.push_back(fmt::format(
+        "PostgreSQL's base backup lacks {}, which {} has: see asterism db status", loss, member.cluster.name_of(node)));
   const Status compared = co_await comparison.run();
   if (!compared)
     comparison.differences.push_back("PostgreSQL's rows were not all compared: " + compared.error().message);

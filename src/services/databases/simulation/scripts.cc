@@ -2,6 +2,7 @@
 
 #include "engine/runtime/sim/seeded_random.h"
 #include "services/databases/simulation/processes.h"
+#include "services/databases/simulation/tar.h"
 
 namespace asterism::databases::model {
 
@@ -27,6 +28,18 @@ static Result<Bytes> base_backup(const Folder& folder) {
   Data data = folder.server->data;
   while (data.replay_next(folder.server->wal)) continue;
   return data.pack();
+}
+
+/// The model's data is one page, which each record changes.
+static Bytes files_of(BytesView base) {
+  const uint64_t position = Data::unpack(base).position;
+  return whole_tar(position, tar_entry("global/1", page_at(position)));
+}
+
+static Task<Bytes> read_all(Channel<Bytes>& input) {
+  Bytes all;
+  while (const std::optional<Bytes> piece = co_await input.pop()) all += *piece;
+  co_return all;
 }
 
 static Task<Status> promote_server(Folder& folder) {
@@ -65,16 +78,21 @@ Task<Result<Bytes>> run_script(Folder& folder, Random& random, ProgramOptions op
   const std::string& text = options.arguments.back();
   co_await sleep_for(sim::random_between(random, 1ms, script_time_max));
   if (text == script::pack) co_return base_backup(folder);
-  if (text == script::clear) {
+  if (text == script::show_files) {
+    CO_TRY(const Bytes own, base_backup(folder));
+    co_return files_of(own);
+  }
+  if (text == script::inflate || text == script::unpack) {
+    const Bytes base = co_await read_all(input);
+    if (base.empty()) co_return fail(ErrorCode::io, "the input has ended early");
+    if (text == script::inflate) co_return files_of(base);
+    folder.data = Data::unpack(base);
+    folder.origin = variable(options, "ORIGIN=");
+  } else if (text == script::clear) {
     folder.data.reset();
     folder.origin.clear();
   } else if (text == script::create) {
     folder.data = initial_data(random);
-  } else if (text == script::unpack) {
-    Bytes base;
-    while (const std::optional<Bytes> piece = co_await input.pop()) base += *piece;
-    folder.data = Data::unpack(base);
-    folder.origin = variable(options, "ORIGIN=");
   } else if (text == script::resume) {
     if (folder.origin != variable(options, "ORIGIN=") || random.chance(reboots_share))
       co_return fail(ErrorCode::io, "the folder has another origin");

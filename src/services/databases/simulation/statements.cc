@@ -36,6 +36,7 @@ struct Statement {
   Answer digest() { return row({fmt::format(R"({{"numbers": "{}"}})", xxh3(rows()))}); }
   Answer nothing() { return row({}); }
   Answer version() { return row({"15.0"}); }
+  Answer list_oids() { return row({"1"}); }
   Answer size() { return row({std::to_string(server.data.pack().size())}); }
   Answer find_database() { return row({server.data.databases.contains(named_database()) ? "1" : ""}); }
   Answer create_database() { return commit({Commit::Kind::create, quoted_database()}); }
@@ -98,6 +99,7 @@ constexpr std::pair<std::string_view, Answer (Statement::*)()> known_statements[
     {"CREATE_REPLICATION_SLOT", &Statement::nothing},
     {"SHOW server_version", &Statement::version},
     {"SELECT sum(pg_database_size", &Statement::size},
+    {"string_agg(oid", &Statement::list_oids},
     {"SELECT rolsuper", &Statement::check_login},
     {"known_databases SELECT datname", &Statement::nothing},
     {"SELECT 1 FROM pg_database", &Statement::find_database},

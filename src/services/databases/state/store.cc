@@ -11,6 +11,7 @@ namespace {
 
 constexpr BytesView instance_key = "i";
 constexpr uint64_t base_due_bytes_min = 64 << 20, base_due_extra_bytes_max = 512 << 20;
+constexpr uint64_t base_overdue_bytes_min = 1 << 30, base_overdue_factor = 4;
 /// Of one command `collect`.
 constexpr size_t collected_keys_max = 1024, collected_bytes_max = 2 << 20;
 /// As in PostgreSQL's xlog_internal.h. The first page of a segment has the long header.
@@ -292,6 +293,12 @@ Result<Instance> instance_as_of(const OrderedMap& map, const Instance& instance,
   return earlier;
 }
 
+/// Of WAL behind a base backup, until the next one is due.
+uint64_t due_bytes(const proto::Base& base) {
+  // After a base backup's checkpoint, each page that changes is logged whole. That alone should not cause the next one.
+  return std::max(base_due_bytes_min, base.data_bytes() + std::min(base.data_bytes(), base_due_extra_bytes_max));
+}
+
 }  // namespace
 
 Result<Instance> read_instance(const OrderedMap& map) {
@@ -337,9 +344,13 @@ uint64_t timeline_end(const Instance& instance, uint32_t timeline) {
 bool is_base_due(const Instance& instance) {
   if (instance.bases().empty()) return true;
   const proto::Base& newest = *instance.bases().rbegin();
-  // After a base backup's checkpoint, each page that changes is logged whole. That alone should not cause the next one.
-  const uint64_t due_bytes = newest.data_bytes() + std::min(newest.data_bytes(), base_due_extra_bytes_max);
-  return instance.wal_end() - newest.end() > std::max(base_due_bytes_min, due_bytes);
+  return instance.wal_end() - newest.end() > due_bytes(newest);
+}
+
+bool is_base_overdue(const Instance& instance) {
+  if (instance.bases().empty()) return true;
+  const proto::Base& newest = *instance.bases().rbegin();
+  return instance.wal_end() - newest.end() > std::max(base_overdue_bytes_min, base_overdue_factor * due_bytes(newest));
 }
 
 Result<Bytes> read_wal(const OrderedMap& map, const Instance& instance, uint64_t position, size_t bytes_max) {

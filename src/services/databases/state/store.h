@@ -31,10 +31,16 @@ inline bool exists(const Instance& instance) { return instance.is_wanted() || !i
 inline bool is_vacant(const Instance& instance) {
   return exists(instance) && instance.primary() == 0 && !instance.is_restoring();
 }
+/// Its id. 0: there is none.
+inline uint64_t newest_base(const Instance& instance) {
+  return instance.bases().empty() ? 0 : instance.bases().rbegin()->id();
+}
 /// Of the programs that it needs. 0: any.
 uint32_t major_version_of(const Instance& instance);
 /// Whether the WAL behind the newest base backup has grown so long that another one should be stored.
 bool is_base_due(const Instance& instance);
+/// Whether it has grown so long that another one should count even without a confirmation.
+bool is_base_overdue(const Instance& instance);
 
 /// Up to piece_bytes that end where PostgreSQL's sender would end them: with a page, a timeline or the WAL. A standby
 /// takes any other end for that of a record, and may never get past it. Errors: not_found.

@@ -1,0 +1,157 @@
+#include "services/databases/server/base_keeper.h"
+
+#include <ranges>
+
+#include "engine/runtime/programs.h"
+#include "services/databases/server/scripts.h"
+
+namespace asterism::databases {
+
+/// Each attempt writes the databases into the group again.
+static constexpr Duration retry_delay_least = 10s, retry_delay_most = 10min;
+static constexpr Duration ask_pause = 200ms, ask_limit = 2s;
+/// A standby that is away for less, as in a restart, causes no warning.
+static constexpr Duration unwitnessed_silently = 10s;
+
+Task<Status> BaseKeeper::run() {
+  Duration delay = retry_delay_least;
+  while (true) {
+    CO_TRY_STATUS(co_await server_.until([this] { return is_base_due(wal_.instance) || is_newest_refuted(); }));
+    const Status stored = co_await store();
+    if (stored) {
+      trouble_.clear();
+      delay = retry_delay_least;
+      // The replica may still show the refuted one.
+      const uint64_t id = wal_.instance.last_base_id();
+      CO_TRY_STATUS(co_await server_.until([&] { return !is_newest_refuted() || witness_.on_newest().base() >= id; }));
+      continue;
+    }
+    warn(stored.error().message);
+    co_await sleep_for(delay);
+    delay = std::min(2 * delay, retry_delay_most);
+  }
+}
+
+void BaseKeeper::warn(std::string_view reason) {
+  std::string trouble = fmt::format("the WAL grows, since no base backup is stored: {}", reason);
+  if (trouble != trouble_) server_.context.log.warning("{}", trouble);
+  trouble_ = std::move(trouble);
+}
+
+Error BaseKeeper::damage(std::string_view evidence) {
+  is_damaged_ = true;
+  return {ErrorCode::corrupt,
+          fmt::format("this server is damaged: {}. Run asterism db rebuild {}", evidence, server_.in_command())};
+}
+
+Task<Status> BaseKeeper::store() {
+  CO_TRY(const proto::BaseCheck check, co_await upload());
+  if (!wal_.instance.bases().empty()) CO_TRY_STATUS(co_await confirm(check));
+  Command end;
+  end.mutable_end_base()->set_end(check.base().end());
+  end.mutable_end_base()->set_data_bytes(check.base().data_bytes());
+  co_return co_await wal_.propose(end);
+}
+
+Task<Result<proto::BaseCheck>> BaseKeeper::upload() {
+  proto::BaseCheck check;
+  check.set_instance(server_.group.number);
+  CO_TRY(auto link, co_await server_.log_in(Postmaster::Use::sql));
+  CO_TRY(const TextRow oids, co_await link->query("SELECT string_agg(oid::text, ' ') FROM pg_database", 1));
+  for (const auto digits : std::views::split(oids[0], ' ')) {
+    CO_TRY(const uint64_t oid, parse_unsigned(std::string_view(digits)));
+    check.add_databases(static_cast<uint32_t>(oid));
+  }
+  link.reset();
+
+  Command begin;
+  begin.set_begin_base(true);
+  CO_TRY_STATUS(co_await wal_.propose(begin));
+  proto::Base& base = *check.mutable_base();
+  base.set_id(wal_.instance.upload().id());
+  witness_.note_own(base.id());
+  CO_TRY(const auto packer, server_.launch(script::pack));
+  CO_TRY(const uint64_t pieces, co_await store_pieces(*packer));
+  const Status packed = co_await Postmaster::finish(*packer);
+  if (!packed && packed.error().message.contains("checksum"))
+    co_return fail(damage("a page has a wrong checksum, and the node's log names its file"));
+  CO_TRY_STATUS(packed);
+
+  CO_TRY(link, co_await server_.log_in(Postmaster::Use::sql));
+  CO_TRY(const TextRow size, co_await link->query("SELECT sum(pg_database_size(oid)) FROM pg_database", 1));
+  CO_TRY(const uint64_t data_bytes, parse_unsigned(size[0]));
+  CO_TRY(const uint64_t consistent_at, co_await await_group_());
+  base.set_pieces(pieces);
+  base.set_end(consistent_at);
+  base.set_data_bytes(data_bytes);
+  co_return check;
+}
+
+/// Yields their number.
+Task<Result<uint64_t>> BaseKeeper::store_pieces(Program& packer) {
+  uint64_t pieces = 0;
+  for (bool has_ended = false; !has_ended;) {
+    Command command;
+    while (!has_ended && command.base_piece().size() < piece_bytes) {
+      CO_TRY(const Bytes more, co_await read(packer, ProgramOutput::standard));
+      command.mutable_base_piece()->append(more);
+      has_ended = more.empty();
+    }
+    if (command.base_piece().empty()) break;
+    CO_TRY_STATUS(co_await wal_.propose(std::move(command)));
+    ++pieces;
+  }
+  co_return pieces;
+}
+
+/// Of each other replica. A node that is down, runs no standby or has an earlier release gives an empty one.
+Task<std::map<NodeId, Testimony>> BaseKeeper::ask_witnesses(const proto::BaseCheck& check) {
+  Member& member = server_.context.member;
+  std::vector<NodeId> nodes = server_.group.replicas();
+  std::erase(nodes, server_.context.self);
+  std::map<NodeId, Testimony> testimonies;
+  for (const NodeId node : nodes) testimonies[node] = {};
+  std::erase_if(nodes, [&](NodeId node) { return !member.liveness.up(node); });
+  const auto answers = co_await member.rpc.call_all(nodes, method::check_base, check.SerializeAsString(), ask_limit);
+  for (size_t i = 0; i < nodes.size(); ++i)
+    if (answers[i]) testimonies[nodes[i]] = parse_message<Testimony>(*answers[i]).value_or(Testimony());
+  co_return testimonies;
+}
+
+Task<Status> BaseKeeper::confirm(proto::BaseCheck check) {
+  const Instant began = server_.context.executor.now();
+  for (;; co_await sleep_for(ask_pause)) {
+    const std::map<NodeId, Testimony> testimonies = co_await ask_witnesses(check);
+    const Duration waited = server_.context.executor.now() - began;
+    Hearing hearing{.is_patient = waited < check_patience(check.base()),
+                    .may_go_unconfirmed = !is_damaged_ && (is_base_overdue(wal_.instance) || is_newest_refuted())};
+    std::map<Testimony::Verdict, std::pair<std::string, std::string>> said;  // by whom, and the words
+    for (const auto& [node, testimony] : testimonies) {
+      hearing.verdicts.push_back(testimony.verdict());
+      said[testimony.verdict()] = {std::string(server_.context.member.cluster.name_of(node)), testimony.words()};
+    }
+    switch (rule_on(hearing)) {
+      case Ruling::confirmed:
+        is_damaged_ = false;
+        co_return Status();
+      case Ruling::unconfirmed:
+        if (!testimonies.empty()) server_.context.log.warning("a base backup counts that no standby has confirmed");
+        co_return Status();
+      case Ruling::refuted: {
+        const auto& [name, words] = said.at(Testimony::OBJECTS);
+        co_return fail(damage(fmt::format("it lacks {}, which {} has", words, name)));
+      }
+      case Ruling::failed: {
+        const auto& [name, words] = said.at(Testimony::FAILED);
+        co_return fail(ErrorCode::unavailable, "{} could not check it: {}", name, words);
+      }
+      case Ruling::wait:
+        break;
+    }
+    const bool is_late = said.contains(Testimony::CHECKING) ? !hearing.is_patient : waited > unwitnessed_silently;
+    // The warning of damage stays.
+    if (is_late && !is_damaged_) warn("no standby has confirmed the new one: see asterism db status");
+  }
+}
+
+}  // namespace asterism::databases

@@ -1,0 +1,32 @@
+// What follows from the servers' checks of a base backup. Pure. See docs/internals/databases.md.
+#pragma once
+
+#include <map>
+
+#include "engine/base/time.h"
+#include "services/databases/state/databases.pb.h"
+
+namespace asterism::databases {
+
+using proto::Testimony;
+
+/// For how long a server is awaited that checks this base backup.
+Duration check_patience(const proto::Base& base);
+
+/// What the primary knows while a new base backup awaits its confirmation.
+struct Hearing {
+  std::vector<Testimony::Verdict> verdicts{};  // of each other replica; NONE if it has given none
+  bool is_patient = true;                      // check_patience() has not passed
+  bool may_go_unconfirmed = false;             // the old base backup cannot be kept any longer
+};
+
+enum class Ruling : uint8_t { wait, confirmed, unconfirmed, refuted, failed };
+/// One objection outweighs any agreement: damage takes pages away and makes none, and servers that were built from the
+/// same base backup share its damage.
+Ruling rule_on(const Hearing& hearing);
+
+/// Whether a server that is about to be built from this base backup waits, because of another server's testimony on
+/// its newest one.
+bool holds_up_building(const Testimony& testimony, uint64_t base, bool is_patient);
+
+}  // namespace asterism::databases
