@@ -165,7 +165,9 @@ def test_the_last_good_copy_outlasts_a_damaged_base_backup(cluster, tmp_path):
     cluster.start(good)
     warning(cluster, rf"no server is built from the base backup.*public.ledger.*db switchover n{good + 1}")
     for arguments, words in ((("db", "rebuild", f"n{good + 1}"), "only it has"), (("verify",), "base backup lacks"),
-                             (("backup", tmp_path / "backups"), "public.ledger")):
+                             (("backup", tmp_path / "backups"), "public.ledger"),
+                             (("node", "check", f"n{good + 1}", "--wipe"), "pages that PostgreSQL's base backup lacks"),
+                             (("node", "check", f"n{primary + 1}"), "finds PostgreSQL's base backup damaged")):
         done = command(*arguments, "--data", cluster.data)
         assert done.returncode != 0 and words in done.stdout + done.stderr, done
     rebuild(cluster, alike)

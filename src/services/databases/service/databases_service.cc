@@ -22,6 +22,19 @@ namespace {
 constexpr std::string_view replica_port = "postgresql_replica";
 constexpr Duration leave_limit = 10s;
 
+std::optional<NodeData::Lack> lack_in(const Report& server) {
+  using Lack = NodeData::Lack;
+  if (server.role() != Report::PRIMARY && server.role() != Report::STANDBY) {
+    if (server.trouble().empty()) return Lack{.what = "is starting a server of PostgreSQL"};
+    return Lack{.what = "cannot start a server of PostgreSQL: see asterism db status", .lasts = true};
+  }
+  // Another node's server would be built from that base backup.
+  const Testimony::Verdict verdict = server.on_newest_base().verdict();
+  if (verdict == Testimony::CHECKING) return Lack{.what = "is checking PostgreSQL's base backup"};
+  if (verdict != Testimony::OBJECTS) return std::nullopt;
+  return Lack{.what = "finds PostgreSQL's base backup damaged: see asterism db status", .lasts = true};
+}
+
 class DatabasesService final : public Service, public UserPrograms, public NodeData {
  public:
   explicit DatabasesService(ServiceContext context) : context_(std::move(context)) {}
@@ -107,13 +120,17 @@ class DatabasesService final : public Service, public UserPrograms, public NodeD
     for (const ServerKeeper& keeper : servers_.all()) {
       const Instance& instance = keeper.group().known();
       if (!keeper.group().has_replica() || instance.bases().empty() || instance.is_restoring()) continue;
-      const Report own = keeper.report();
-      if (own.role() == Report::PRIMARY || own.role() == Report::STANDBY) continue;
-      if (own.trouble().empty())
-        found.push_back({.what = "is starting a server of PostgreSQL"});
-      else
-        found.push_back({.what = "cannot start a server of PostgreSQL: see asterism db status", .lasts = true});
+      if (std::optional<Lack> lack = lack_in(keeper.report())) found.push_back(std::move(*lack));
     }
+    co_return found;
+  }
+
+  Task<Result<std::vector<std::string>>> only_copies(Effort) override {
+    std::vector<std::string> found;
+    const auto objects = [](const ServerKeeper& keeper) {
+      return keeper.report().on_newest_base().verdict() == Testimony::OBJECTS;
+    };
+    if (std::ranges::any_of(servers_.all(), objects)) found.emplace_back("pages that PostgreSQL's base backup lacks");
     co_return found;
   }
 
