@@ -223,7 +223,7 @@ def test_a_picture_of_tables(page, shop, tmp_path, request):
 
 
 def test_a_picture_of_a_move(page, shop, tmp_path_factory, request):
-    """docs/images/console-move.png: a node that joins while clients write, with more rows and keyspaces than the other tests have."""
+    """docs/images/console-move.png: a node joins while clients write, with more rows and keyspaces than other tests have."""
     wanted = request.config.getoption("--pictures")
     folder = pathlib.Path(wanted or tmp_path_factory.mktemp("pictures"))
     for i in range(18 if wanted else 1):

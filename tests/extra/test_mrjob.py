@@ -1,5 +1,5 @@
-"""mrjob from PyPI, as docs/services/jobs/streaming.md runs it. Opt-in, because it needs the network once: it is installed into the build
-folder."""
+"""mrjob from PyPI, as docs/services/jobs/streaming.md runs it. Opt-in, because it needs the network once: it is installed
+into the build folder."""
 
 import os
 import pathlib

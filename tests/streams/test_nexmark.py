@@ -1,5 +1,5 @@
 """NEXMark's queries as views, against a computation in Python of what Flink's manual says that they yield; it does not run q6.
-tests/extra/test_beside_flink.py compares with Flink itself. docs/services/streams/moving.md lists where the texts differ from Flink's."""
+tests/extra/test_beside_flink.py compares with Flink itself. docs/services/streams/moving.md lists where the texts differ."""
 
 import collections
 import datetime
