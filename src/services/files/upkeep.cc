@@ -206,7 +206,10 @@ NodeRank Upkeep::by_chance() {
 Task<bool> Upkeep::copy_lacking() {
   const NamesMachine* machine = names_.led();
   if (machine == nullptr) co_return false;
-  const auto lacking = machine->places().lacking(std::exchange(next_lacking_, {}), pieces_in_round());
+  auto lacking = machine->places().lacking(std::exchange(next_lacking_, {}), pieces_in_round());
+  // With few machines every piece lacks a copy for good, and a walk through them all would delay the others.
+  const size_t machines = context_.member.cluster.ring().machines();
+  if (lacking) std::erase_if(*lacking, [&](const PiecePlaces::Lacking& each) { return each.copies >= machines; });
   std::vector<uint64_t> pieces;
   for (const auto& [copies, piece] : lacking.value_or(std::vector<PiecePlaces::Lacking>())) pieces.push_back(piece);
   bool copied = false;
