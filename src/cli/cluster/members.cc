@@ -411,6 +411,17 @@ Status cancel(const MemberCommandOptions& options) {
   return {};
 }
 
+/// Bitcoin's wallets are the only data that does not move to other nodes.
+bool has_wallets(const MemberCommandOptions& options) {
+  const auto problems = ask_problems(ask_status(options.data).value_or(std::vector<NodeAnswer>()));
+  const auto names_wallets = [&](const boost::json::value& each) {
+    const boost::json::object* obstacle = each.if_object();
+    return obstacle != nullptr && text_member(*obstacle, "kind") == "only_copy" &&
+           text_member(*obstacle, "service") == "ledgers" && text_member(*obstacle, "node") == options.name;
+  };
+  return problems && std::ranges::any_of(array_member(*problems, "obstacles"), names_wallets);
+}
+
 /// A node leaves: by itself or, where it is dead, without being asked.
 Status leave(const MemberCommandOptions& options, bool dead) {
   if (options.cancel) return cancel(options);
@@ -426,6 +437,7 @@ Status leave(const MemberCommandOptions& options, bool dead) {
   // A dead node may have gone with the other change, and a live one after an earlier command was interrupted.
   const bool was_member = config.id.value < count_at(status, "next_node") && !has_change_about(status, config.name);
   const bool has_gone = !is_member(status, options.name) && (dead || was_member);
+  const bool keeps_wallets = !dead && has_wallets(options);
   if (!has_gone && !shows_change(status, what, options.name)) {
     Status answer = post_to_cluster(options.data, dead ? "/members/remove_dead" : "/members/remove",
                                     {{"name", options.name}, {"lose_data", options.lose_data}});
@@ -440,7 +452,9 @@ Status leave(const MemberCommandOptions& options, bool dead) {
   if (options.also_dead.empty()) TRY_STATUS(wait_for_replicas(options));
   const auto problems = ask_problems(ask_status(options.data).value_or(std::vector<NodeAnswer>()));
   const bool has_losses = problems && !array_member(*problems, "errors").empty();
-  const char* advice = has_losses ? "may hold data that asterism status reports as lost" : "can be deleted";
+  const char* advice = "can be deleted";
+  if (has_losses) advice = "may hold data that asterism status reports as lost";
+  if (keeps_wallets) advice = "holds Bitcoin wallets that no other node has: keep it";
   const std::string folder = file_exists(config.data_folder) ? config.data_folder : "on its machine";
   print_change_outcome(options, "node_removed", config, watched,
                        fmt::format("{} has left the cluster: {} moved. Its folder {} {}", config.name,
