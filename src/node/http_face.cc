@@ -276,7 +276,8 @@ Task<HttpResponse> HttpFace::clearance(HttpRequest request) {
   const boost::json::object answer{{"node", *name},
                                    {"may_stop", found.clearance.against_stop(*name).empty()},
                                    {"may_wipe", against_wipe.empty()},
-                                   {"obstacles", obstacles_json(against_wipe)}};
+                                   {"obstacles", obstacles_json(against_wipe)},
+                                   {"no_majority_without", found.outage}};
   co_return HttpResponse::json(200, boost::json::serialize(answer));
 }
 

@@ -166,6 +166,7 @@ class Node {
   struct Checkup {
     std::vector<Problem> problems;  // of find_problems()
     Clearance clearance;
+    std::string outage;  // names the data that has no majority without the subject, even if all others are up
   };
   /// Asks every member. The clearance says which machines may be stopped, but whether one may be wiped only for that of
   /// `subject`, which may be none. A member that does not answer in time is an obstacle.

@@ -173,6 +173,30 @@ Task<std::vector<Obstacle>> Node::Parts::ask_obstacles(NodeId node, bool is_subj
   co_return silent;
 }
 
+/// Calls `visit` with the scope and the replicas of each shard and group.
+void Node::Parts::visit_replica_sets(
+    const Health& names, const std::function<void(const std::string&, const std::vector<NodeId>&)>& visit) const {
+  for (const Shard& shard : member->cluster.shards() | std::views::values) visit(shard.scope, shard.replicas);
+  for (const GroupInfo& group : member->cluster.groups().all() | std::views::values)
+    if (!belongs_to_node(group, names)) visit(group.scope, group.replicas);
+}
+
+/// No waiting gives such data a majority, so it is no obstacle: two machines could never be restarted.
+std::string Node::Parts::describe_outage(NodeId machine) const {
+  const std::vector<NodeId> own = member->cluster.nodes_of_machine(machine);
+  const auto needs_machine = [&](const std::vector<NodeId>& replicas) {
+    const size_t here = std::ranges::count_if(replicas, [&](NodeId node) { return std::ranges::count(own, node) > 0; });
+    return 2 * here >= replicas.size();
+  };
+  if (needs_machine(member->host.raft(metadata_shard).configuration().voters)) return "the cluster";
+  const Health names = health();
+  std::set<std::string> scopes;
+  visit_replica_sets(names, [&](const std::string& scope, const std::vector<NodeId>& replicas) {
+    if (needs_machine(replicas)) scopes.insert(scope);
+  });
+  return names.list(scopes);
+}
+
 /// The keyspaces and groups whose replicas all lie on this machine.
 std::vector<Obstacle> Node::Parts::find_sole_replicas(NodeId machine) const {
   const ClusterState& cluster = member->cluster;
@@ -182,12 +206,9 @@ std::vector<Obstacle> Node::Parts::find_sole_replicas(NodeId machine) const {
     return {only_copy_on(machine, "cluster", "the cluster's data", true)};
   const Health names = health();
   std::map<std::string, std::set<std::string>> scopes;  // by service
-  const auto look_at = [&](const std::string& scope, const std::vector<NodeId>& replicas) {
+  visit_replica_sets(names, [&](const std::string& scope, const std::vector<NodeId>& replicas) {
     if (std::ranges::all_of(replicas, is_own)) scopes[names.name_of(scope).service].insert(scope);
-  };
-  for (const Shard& shard : cluster.shards() | std::views::values) look_at(shard.scope, shard.replicas);
-  for (const GroupInfo& group : cluster.groups().all() | std::views::values)
-    if (!belongs_to_node(group, names)) look_at(group.scope, group.replicas);
+  });
   std::vector<Obstacle> found;
   for (const auto& [service, sole] : scopes)
     found.push_back(only_copy_on(machine, service, "parts of " + names.list(sole), true));
@@ -213,6 +234,15 @@ Task<Clearance> Node::Parts::survey_obstacles(NodeId subject, Instant deadline) 
   co_return clearance;
 }
 
+/// The one machine that has a full disk, or else nothing. Replicas wait for it, and to stop it is the way to a new
+/// disk.
+static std::string only_full_machine(const ClusterState& cluster, const VerdictWatch& verdicts) {
+  std::set<std::string> full;
+  for (const auto& [node, verdict] : verdicts.sick_nodes())
+    if (verdict.ailment == Ailment::full_disk) full.insert(cluster.machine_name(node));
+  return full.size() == 1 ? *full.begin() : std::string();
+}
+
 Task<Node::Checkup> Node::check_up(NodeId subject, Instant deadline) {
   Checkup found;
   const auto survey = [&]() -> Task<void> { found.clearance = co_await parts_->survey_obstacles(subject, deadline); };
@@ -220,8 +250,10 @@ Task<Node::Checkup> Node::check_up(NodeId subject, Instant deadline) {
   surveying.spawn(survey());
   found.problems = co_await find_problems(std::min(deadline, parts_->ports.executor.now() + checkup_problems_limit));
   co_await surveying.join();
+  const std::string full = only_full_machine(cluster(), verdict_watch());
   for (const Problem& problem : found.problems)
-    if (problem.missing > 0) found.clearance.add({.machine = "", .service = problem.service, .what = problem.what});
+    if (problem.missing > 0) found.clearance.add({.machine = full, .service = problem.service, .what = problem.what});
+  if (subject) found.outage = parts_->describe_outage(subject);
   co_return found;
 }
 

@@ -79,12 +79,12 @@ Task<std::vector<Obstacle>> Node::Parts::ask_to_drain(Node& node) {
 Task<Status> Node::Parts::wait_for_clearance(Node& node) {
   const Instant began = ports.executor.now();
   Instant hopeful_at = began;  // the latest look at which nothing needed an operator
-  while (true) {
+  while (!drain_is_forced) {
     const Unsteady unsteady = co_await find_unsteady();
     bool needs_operator = unsteady.down;
     if (!unsteady.name.empty()) {
       drain_waits_for =
-          unsteady.down ? unsteady.name + " is down or comes and goes"
+          unsteady.down ? unsteady.name + " is down"
                         : fmt::format("{} has not seen all nodes up for {} s yet", unsteady.name, steady_least / 1s);
     } else {
       const std::vector<Obstacle> obstacles = co_await ask_to_drain(node);
@@ -95,12 +95,13 @@ Task<Status> Node::Parts::wait_for_clearance(Node& node) {
     }
     const Instant now = ports.executor.now();
     if (!needs_operator) hopeful_at = now;
-    if (now - hopeful_at >= down_patience || now - began >= steady_patience)
-      co_return fail(ErrorCode::unavailable, "{}: without {} as well, requests could fail. {} where they may",
-                     drain_waits_for, config.name, needs_operator ? "Say --force" : "Try again later, or say --force");
+    if (!drain_is_forced && (now - hopeful_at >= down_patience || now - began >= steady_patience))
+      co_return fail(ErrorCode::unavailable, "{}: without {} as well, requests could fail. {} --force to accept that",
+                     drain_waits_for, config.name, needs_operator ? "Say" : "Try again later, or say");
     // Two nodes that have asked at once do not meet again.
     co_await sleep_for(ports.random.between(50, 250) * 1ms);
   }
+  co_return Status{};
 }
 
 Task<void> Node::Parts::send_clients_away() {
@@ -114,11 +115,11 @@ Task<void> Node::Parts::send_clients_away() {
   shard_service->stop();
 }
 
-Task<void> Node::Parts::drain(Node& node, bool force) {
+Task<void> Node::Parts::drain(Node& node) {
   drain_error.reset();
   // The other nodes do without an absent one already.
   const bool is_cut_off = faulty_network != nullptr && faulty_network->isolated();
-  if (!force && !is_cut_off && member->liveness.verdict_of(config.id).standing != Standing::absent) {
+  if (!is_cut_off && member->liveness.verdict_of(config.id).standing != Standing::absent) {
     if (Status cleared = co_await wait_for_clearance(node); !cleared) {
       drain_error = cleared.error().message;
       log.warning("is not drained: {}", *drain_error);
@@ -143,13 +144,17 @@ Task<void> Node::Parts::drain(Node& node, bool force) {
 
 Status Node::begin_drain(bool force) {
   Parts& parts = *parts_;
-  if (parts.drain_phase != DrainPhase::none) return {};
+  if (parts.drain_phase != DrainPhase::none) {
+    if (force) parts.drain_is_forced = true;
+    return {};
+  }
   const bool serves = parts.state() == NodeState::serving || parts.state() == NodeState::rebuilding;
   if (!serves || !parts.http || !parts.shard_service->is_listening())
     return fail(ErrorCode::invalid_argument, "{} does not serve: it can be stopped", parts.config.name);
   parts.drain_phase = DrainPhase::waiting;
   parts.drain_waits_for.clear();
-  parts.tasks.spawn(parts.drain(*this, force));
+  parts.drain_is_forced = force;
+  parts.tasks.spawn(parts.drain(*this));
   return {};
 }
 

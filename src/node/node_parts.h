@@ -62,6 +62,7 @@ struct Node::Parts {
   DrainPhase drain_phase = DrainPhase::none;
   std::optional<std::string> drain_error;  // why the latest attempt was given up
   std::string drain_waits_for;
+  bool drain_is_forced = false;     // a later command can force a drain that waits
   bool is_asking_to_drain = false;  // of two nodes that ask at once, neither gets its clearance
   Instant steady_since;             // when a node went up or down for this one, the latest time
 
@@ -148,7 +149,10 @@ struct Node::Parts {
   Obstacle only_copy_on(NodeId node, std::string service, std::string_view things, bool lasts) const;
   Obstacle unknown_only_copies(NodeId node) const;
   std::vector<Obstacle> find_lagging_replicas() const;
+  void visit_replica_sets(const Health& names,
+                          const std::function<void(const std::string&, const std::vector<NodeId>&)>& visit) const;
   std::vector<Obstacle> find_sole_replicas(NodeId machine) const;
+  std::string describe_outage(NodeId machine) const;
   Task<std::vector<Obstacle>> find_own_lacks(Instant deadline);
   Task<std::vector<Obstacle>> find_own_only_copies(NodeData::Effort effort, Instant deadline);
   Task<std::vector<Obstacle>> find_own_obstacles(NodeData::Effort effort, Instant deadline);
@@ -195,7 +199,7 @@ struct Node::Parts {
   Task<Status> wait_for_clearance(Node& node);
   Task<void> tell_departure(uint8_t what);
   Task<void> tell_serving();
-  Task<void> drain(Node& node, bool force);
+  Task<void> drain(Node& node);
   NodeState state() const;
   std::optional<Error> find_failure() const;
   Task<void> watch_for_failure();

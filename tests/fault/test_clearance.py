@@ -85,13 +85,30 @@ def test_data_without_a_replica_forbids_a_wipe_and_allows_a_stop(tmp_path):
         assert refused.returncode == 1 and refused.stdout.splitlines() == [
             "n2 may not be wiped now", "  files: only n2 has some pieces of files (1)",
             "  ledgers: only n2 has its Bitcoin wallet", "  queues: only n2 has its local queues",
-            "  log: only n2 has parts of topic single"]
+            "  log: only n2 has parts of topic single", "No majority without n2: topic single"]
         told = json.loads(must(cluster, "node", "check", "n2", "--json"))
         assert (told["may_stop"], told["may_wipe"]) == (True, False)
         assert "Keep its disk:\n  files: only n2" in must(cluster, "node", "stop", "n2")
         assert "n2 cannot tell now" in check(cluster, "n2", "--wipe").stdout
-        assert check(cluster, "n1").stdout == "n1 may not be stopped now\n  cluster: n2 is down\n"
+        assert check(cluster, "n1").stdout.startswith("n1 may not be stopped now\n  cluster: n2 is down\n")
         assert "n9" in check(cluster, "n9").stderr
+
+
+def test_a_node_that_leaves_two_others_names_its_wallet_and_they_name_their_outage(tmp_path):
+    with Cluster(tmp_path / "data") as cluster:
+        bitcoin(cluster, 2, "createwallet", "savings")
+        assert "holds Bitcoin wallets" in must(cluster, "node", "decommission", "n3")
+        wait_for_clearance(cluster, "n2")
+        assert check(cluster, "n2").stdout == "n2 may be stopped now\nNo majority without n2: the cluster\n"
+        assert "No majority without n2: the cluster" in must(cluster, "node", "stop", "n2")
+
+
+def test_force_ends_the_wait_of_an_earlier_drain(tmp_path):
+    with Cluster(tmp_path / "data") as cluster:
+        must(cluster, "node", "stop", "n3")
+        requests.post(f"http://127.0.0.1:{cluster.nodes[0]['http']}/drain", timeout=5).raise_for_status()
+        assert own_status(cluster.nodes[0])["drain"] == "waiting"
+        assert "n1 has stopped" in must(cluster, "node", "stop", "n1", "--force")
 
 
 def test_a_node_stays_while_another_has_no_server_of_postgresql(tmp_path):

@@ -9,7 +9,7 @@ import requests
 
 from cluster import SMALL_DISK_MB, Cluster, command, nodes_agree, wait_until
 from cql import connect, keyspace
-from emergency import CONTENT, Topic, brokers, file_url, must, send, upload, wait_for_ok
+from emergency import CONTENT, Topic, brokers, file_url, must, run, send, upload, wait_for_ok
 from kafka_clients import bootstrap
 from load import Load
 
@@ -81,16 +81,33 @@ def test_a_full_disk_refuses_writes_and_serves_reads(small_disk):
         driver.shutdown()
 
 
+def move_n1_to(small_disk, cluster):
+    data = cluster.data / "n1/data"
+    shutil.copytree(data, small_disk, dirs_exist_ok=True)
+    shutil.rmtree(data)
+    data.symlink_to(small_disk)
+
+
+def test_a_full_node_may_be_stopped_although_files_lack_their_copy_on_it(small_disk):
+    cluster = Cluster(small_disk.parent / "cluster")
+    with cluster:
+        upload(cluster, "/before")
+    move_n1_to(small_disk, cluster)
+    with cluster:
+        fill(small_disk / "ballast")
+        requests.put(file_url(cluster, "127.0.0.2", "/after", "CREATE&data=true"), data=CONTENT, timeout=60).raise_for_status()
+        wait_until(lambda: "files: " in run(cluster, "node", "check", "n2").stdout, 30, "the missing copy to keep n2")
+        wait_until(lambda: run(cluster, "node", "check", "n1").returncode == 0, 30, "the clearance of n1")
+        must(cluster, "node", "stop", "n1")
+
+
 def test_others_lead_for_a_node_whose_disk_is_full(small_disk):
     cluster = Cluster(small_disk.parent / "cluster")
     with cluster:
         topic = Topic(cluster, "brim", partitions=3)
         topic.append(5)
         topic.check()  # makes the coordinators of consumer groups, of which a full node would not learn
-    data = cluster.data / "n1/data"
-    shutil.copytree(data, small_disk, dirs_exist_ok=True)
-    shutil.rmtree(data)
-    data.symlink_to(small_disk)
+    move_n1_to(small_disk, cluster)
     with cluster, Load(cluster) as load:
         wait_until(lambda: 0 in topic.leaders(), 20, "n1 to lead")
         fill(small_disk / "ballast")

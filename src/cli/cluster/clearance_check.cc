@@ -46,6 +46,7 @@ int run_clearance_check(const ClearanceOptions& options) {
     print_line(fmt::format("{} may {}be {} now", text_member(*clearance, "node"), may_go ? "" : "not ",
                            options.wipe ? "wiped" : "stopped"));
     print_obstacles(*clearance, options.wipe);
+    print_outage(*clearance);
   }
   return may_go ? 0 : 1;
 }
@@ -63,6 +64,11 @@ void print_obstacles(const boost::json::object& clearance, bool of_wipe) {
     if (obstacle == nullptr || (!of_wipe && text_member(*obstacle, "kind") == "only_copy")) continue;
     print_line(fmt::format("  {}: {}", text_member(*obstacle, "service"), text_member(*obstacle, "what")));
   }
+}
+
+void print_outage(const boost::json::object& clearance) {
+  const std::string needy = text_member(clearance, "no_majority_without");
+  if (!needy.empty()) print_line(fmt::format("No majority without {}: {}", text_member(clearance, "node"), needy));
 }
 
 void add_check_command(CLI::App& node, Chosen& chosen) {

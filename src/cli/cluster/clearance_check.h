@@ -13,6 +13,9 @@ Result<boost::json::object> ask_clearance(const NodeConfig& asked, const std::st
 /// A line for each of the answer's obstacles; without `of_wipe` only for those against a stop.
 void print_obstacles(const boost::json::object& clearance, bool of_wipe);
 
+/// A line if some data has no majority without that machine.
+void print_outage(const boost::json::object& clearance);
+
 void add_check_command(CLI::App& node, Chosen& chosen);
 
 }  // namespace asterism

@@ -43,7 +43,9 @@ std::vector<NodeConfig> nodes_to_drain(const NodeConfig& first) {
 }
 
 Status wait_until_drained(const NodeConfig& node) {
+  constexpr Duration tell_every = 5s;
   std::string told;
+  auto told_at = std::chrono::steady_clock::now() - tell_every;
   Error last{ErrorCode::timeout, "it does not answer"};
   const auto outcome = look_until(drain_limit, [&]() -> std::optional<Status> {
     const auto status = status_of_node(node);
@@ -57,8 +59,12 @@ Status wait_until_drained(const NodeConfig& node) {
     if (state != "draining" && state != "full" && text_member(*status, "drain") != "waiting")
       return fail(ErrorCode::unavailable, "{}", given_up.empty() ? "it serves again" : given_up);
     const std::string waits_for = text_member(*status, "drain_waits_for");
-    if (!waits_for.empty() && std::exchange(told, waits_for) != waits_for)
-      print_error(fmt::format("{} waits: {}", node.name, waits_for));
+    const auto now = std::chrono::steady_clock::now();
+    if (!waits_for.empty() && waits_for != told && now - told_at >= tell_every) {
+      print_error(fmt::format("{} waits{}: {}", node.name, told.empty() ? ", also after Ctrl-C" : "", waits_for));
+      told = waits_for;
+      told_at = now;
+    }
     last = {ErrorCode::timeout, "it is " + state};
     return std::nullopt;
   });
@@ -105,6 +111,7 @@ Status run_stop(const DrainOptions& options) {
   TRY_STATUS(stop_process(config));
   print_drain_outcome(options, "node_stopped", config,
                       "{0} has stopped; asterism node start {0} --data {1} brings it back");
+  print_outage(clearance);
   if (clearance["may_wipe"] == false) {
     print_line("Keep its disk:");
     print_obstacles(clearance, true);
