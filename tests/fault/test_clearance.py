@@ -97,7 +97,7 @@ def test_data_without_a_replica_forbids_a_wipe_and_allows_a_stop(tmp_path):
 def test_a_node_that_leaves_two_others_names_its_wallet_and_they_name_their_outage(tmp_path):
     with Cluster(tmp_path / "data") as cluster:
         bitcoin(cluster, 2, "createwallet", "savings")
-        assert "holds Bitcoin wallets" in must(cluster, "node", "decommission", "n3")
+        assert "not moved: only n3 has its Bitcoin wallet" in must(cluster, "node", "decommission", "n3")
         wait_for_clearance(cluster, "n2")
         assert check(cluster, "n2").stdout == "n2 may be stopped now\nNo majority without n2: the cluster\n"
         assert "No majority without n2: the cluster" in must(cluster, "node", "stop", "n2")

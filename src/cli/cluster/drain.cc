@@ -43,9 +43,9 @@ std::vector<NodeConfig> nodes_to_drain(const NodeConfig& first) {
 }
 
 Status wait_until_drained(const NodeConfig& node) {
-  constexpr Duration tell_every = 5s;
+  constexpr int quiet_looks = 50;  // after each line: a count in it changes at every look
   std::string told;
-  auto told_at = std::chrono::steady_clock::now() - tell_every;
+  int looks_since_told = quiet_looks;
   Error last{ErrorCode::timeout, "it does not answer"};
   const auto outcome = look_until(drain_limit, [&]() -> std::optional<Status> {
     const auto status = status_of_node(node);
@@ -59,11 +59,11 @@ Status wait_until_drained(const NodeConfig& node) {
     if (state != "draining" && state != "full" && text_member(*status, "drain") != "waiting")
       return fail(ErrorCode::unavailable, "{}", given_up.empty() ? "it serves again" : given_up);
     const std::string waits_for = text_member(*status, "drain_waits_for");
-    const auto now = std::chrono::steady_clock::now();
-    if (!waits_for.empty() && waits_for != told && now - told_at >= tell_every) {
+    ++looks_since_told;
+    if (!waits_for.empty() && waits_for != told && looks_since_told > quiet_looks) {
       print_error(fmt::format("{} waits{}: {}", node.name, told.empty() ? ", also after Ctrl-C" : "", waits_for));
       told = waits_for;
-      told_at = now;
+      looks_since_told = 0;
     }
     last = {ErrorCode::timeout, "it is " + state};
     return std::nullopt;

@@ -411,15 +411,17 @@ Status cancel(const MemberCommandOptions& options) {
   return {};
 }
 
-/// Bitcoin's wallets are the only data that does not move to other nodes.
-bool has_wallets(const MemberCommandOptions& options) {
+/// What the node has and no other. Not all of that moves when the node leaves.
+std::vector<std::string> only_copies_of(const MemberCommandOptions& options) {
+  std::vector<std::string> found;
   const auto problems = ask_problems(ask_status(options.data).value_or(std::vector<NodeAnswer>()));
-  const auto names_wallets = [&](const boost::json::value& each) {
+  if (!problems) return found;
+  for (const boost::json::value& each : array_member(*problems, "obstacles")) {
     const boost::json::object* obstacle = each.if_object();
-    return obstacle != nullptr && text_member(*obstacle, "kind") == "only_copy" &&
-           text_member(*obstacle, "service") == "ledgers" && text_member(*obstacle, "node") == options.name;
-  };
-  return problems && std::ranges::any_of(array_member(*problems, "obstacles"), names_wallets);
+    if (obstacle && text_member(*obstacle, "kind") == "only_copy" && text_member(*obstacle, "node") == options.name)
+      found.push_back(text_member(*obstacle, "what"));
+  }
+  return found;
 }
 
 /// A node leaves: by itself or, where it is dead, without being asked.
@@ -437,7 +439,7 @@ Status leave(const MemberCommandOptions& options, bool dead) {
   // A dead node may have gone with the other change, and a live one after an earlier command was interrupted.
   const bool was_member = config.id.value < count_at(status, "next_node") && !has_change_about(status, config.name);
   const bool has_gone = !is_member(status, options.name) && (dead || was_member);
-  const bool keeps_wallets = !dead && has_wallets(options);
+  const std::vector<std::string> only_copies = dead ? std::vector<std::string>() : only_copies_of(options);
   if (!has_gone && !shows_change(status, what, options.name)) {
     Status answer = post_to_cluster(options.data, dead ? "/members/remove_dead" : "/members/remove",
                                     {{"name", options.name}, {"lose_data", options.lose_data}});
@@ -452,9 +454,9 @@ Status leave(const MemberCommandOptions& options, bool dead) {
   if (options.also_dead.empty()) TRY_STATUS(wait_for_replicas(options));
   const auto problems = ask_problems(ask_status(options.data).value_or(std::vector<NodeAnswer>()));
   const bool has_losses = problems && !array_member(*problems, "errors").empty();
-  const char* advice = "can be deleted";
+  std::string advice = "can be deleted";
   if (has_losses) advice = "may hold data that asterism status reports as lost";
-  if (keeps_wallets) advice = "holds Bitcoin wallets that no other node has: keep it";
+  if (!only_copies.empty()) advice = fmt::format("may hold data that has not moved: {}", fmt::join(only_copies, "; "));
   const std::string folder = file_exists(config.data_folder) ? config.data_folder : "on its machine";
   print_change_outcome(options, "node_removed", config, watched,
                        fmt::format("{} has left the cluster: {} moved. Its folder {} {}", config.name,
