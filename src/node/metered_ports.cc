@@ -21,6 +21,8 @@ class MeteredStream final : public Stream {
     return sent;
   }
   void close() override { within_->close(); }
+  void limit_unacknowledged(Duration limit) override { within_->limit_unacknowledged(limit); }
+  void keep_alive(KeepAlive timing) override { within_->keep_alive(timing); }
   Address local_address() const override { return within_->local_address(); }
   Address remote_address() const override { return within_->remote_address(); }
 

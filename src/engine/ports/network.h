@@ -23,6 +23,14 @@ struct Address {
   std::string to_string() const;
 };
 
+/// TCP's keepalive: after so long without a byte from the peer, the transport sends so many probes at this interval.
+/// The stream fails if none is answered.
+struct KeepAlive {
+  Duration idle = 60s;
+  Duration interval = 10s;
+  uint32_t probes = 6;
+};
+
 /// A reliable, ordered stream of bytes between two ends, as TCP gives it. All calls come from the core that owns it.
 /// At most one read and one write may be under way. Destroying the stream closes it and drops pending callbacks.
 class Stream {
@@ -44,6 +52,8 @@ class Stream {
   virtual void close() = 0;
   /// The stream fails when the peer's transport has not taken sent bytes for so long, instead of after many minutes.
   virtual void limit_unacknowledged(Duration) {}
+  /// Replaces the default KeepAlive, which every TCP connection has.
+  virtual void keep_alive(KeepAlive) {}
   virtual Address local_address() const = 0;
   virtual Address remote_address() const = 0;
 };

@@ -28,7 +28,10 @@ Result<std::unique_ptr<Stream>> stream_of(RealCore::Impl& core, tcp::socket sock
   (void)socket.set_option(tcp::no_delay(true), ignored);
   Address local = address_of(socket.local_endpoint(ignored));
   Address remote = address_of(socket.remote_endpoint(ignored));
-  return make_real_stream(core, Descriptor(socket.release(ignored)), std::move(local), std::move(remote));
+  TRY(auto stream, make_real_stream(core, Descriptor(socket.release(ignored)), std::move(local), std::move(remote)));
+  // Otherwise a peer whose machine has vanished would keep its session, and all that this holds, for ever.
+  stream->keep_alive({});
+  return stream;
 }
 
 struct ListenerState : std::enable_shared_from_this<ListenerState> {

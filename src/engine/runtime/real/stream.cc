@@ -4,6 +4,8 @@
 #include <sys/epoll.h>
 #include <sys/socket.h>
 
+#include <climits>
+
 #include "engine/runtime/real/impl.h"
 
 namespace asterism {
@@ -198,9 +200,12 @@ class RealStream final : public Stream {
   void fill(Bytes bytes, size_t filled, Callback<Bytes> done) override {
     state_->fill(std::move(bytes), filled, std::move(done));
   }
-  void limit_unacknowledged(Duration limit) override {
-    const auto limit_ms = static_cast<unsigned>(limit / 1ms);
-    (void)::setsockopt(state_->descriptor(), IPPROTO_TCP, TCP_USER_TIMEOUT, &limit_ms, sizeof limit_ms);
+  void limit_unacknowledged(Duration limit) override { set_option(IPPROTO_TCP, TCP_USER_TIMEOUT, limit / 1ms); }
+  void keep_alive(KeepAlive timing) override {
+    set_option(IPPROTO_TCP, TCP_KEEPIDLE, timing.idle / 1s);
+    set_option(IPPROTO_TCP, TCP_KEEPINTVL, timing.interval / 1s);
+    set_option(IPPROTO_TCP, TCP_KEEPCNT, timing.probes);
+    set_option(SOL_SOCKET, SO_KEEPALIVE, 1);
   }
   void write(Buffers pieces, Callback<void> done) override { state_->write(std::move(pieces), std::move(done)); }
   Result<size_t> try_write(BytesView bytes) override { return state_->try_write(bytes); }
@@ -209,6 +214,12 @@ class RealStream final : public Stream {
   Address remote_address() const override { return remote_; }
 
  private:
+  /// A value that the kernel refuses leaves the option as it is.
+  void set_option(int level, int name, int64_t value) {
+    const auto number = static_cast<int>(std::min<int64_t>(value, INT_MAX));
+    (void)::setsockopt(state_->descriptor(), level, name, &number, sizeof number);
+  }
+
   const std::shared_ptr<StreamState> state_;
   const Address local_, remote_;
 };

@@ -31,6 +31,7 @@ class TlsStream final : public Stream {
   Result<size_t> try_write(BytesView bytes) override;
   void close() override;
   void limit_unacknowledged(Duration limit) override { inner_->limit_unacknowledged(limit); }
+  void keep_alive(KeepAlive timing) override { inner_->keep_alive(timing); }
   Address local_address() const override { return inner_->local_address(); }
   Address remote_address() const override { return inner_->remote_address(); }
 
