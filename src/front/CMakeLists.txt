@@ -1,6 +1,7 @@
 asterism_folder(front DEPENDS cluster LIBRARIES Boost::json OpenSSL::Crypto WITHOUT command formats
                 COLD config postgres)
-target_link_libraries(asterism_front PRIVATE Boost::url)
+find_library(UTF8PROC_LIBRARY utf8proc REQUIRED)
+target_link_libraries(asterism_front PRIVATE Boost::url ${UTF8PROC_LIBRARY})
 
 # For the folders that follow.
 set(front_headers ${standard_headers} <boost/json.hpp> <google/protobuf/generated_message_util.h>

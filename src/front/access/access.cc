@@ -11,6 +11,8 @@
 namespace asterism {
 namespace {
 
+/// Verifiers have the keys of a password after SASLprep.
+constexpr FeatureLevel prepared_keys_feature_level = 19;
 constexpr size_t resource_bytes_max = 1024;
 constexpr uint32_t requests_per_second_most = 1'000'000'000;
 constexpr size_t options_max = 100, option_bytes_max = 1024;
@@ -21,12 +23,20 @@ void to_proto(const PasswordVerifier& verifier, access::Verifier& out) {
   out.set_stored_key(verifier.stored_key);
   out.set_server_key(verifier.server_key);
   out.set_sha512(verifier.hash == ScramHash::sha512);
+  out.set_prepared_stored_key(verifier.prepared_stored_key);
+  out.set_prepared_server_key(verifier.prepared_server_key);
 }
 
 ScramHash hash_of(bool sha512) { return sha512 ? ScramHash::sha512 : ScramHash::sha256; }
 
 PasswordVerifier from_proto(const access::Verifier& in) {
-  return {in.salt(), in.iterations(), in.stored_key(), in.server_key(), hash_of(in.sha512())};
+  return {.salt = in.salt(),
+          .iterations = in.iterations(),
+          .stored_key = in.stored_key(),
+          .server_key = in.server_key(),
+          .hash = hash_of(in.sha512()),
+          .prepared_stored_key = in.prepared_stored_key(),
+          .prepared_server_key = in.prepared_server_key()};
 }
 
 using StoredGrants = google::protobuf::RepeatedPtrField<access::Grant>;
@@ -152,6 +162,21 @@ void drop_other_password(access::AccessCommand& command) {
   if (command.has_alter()) command.mutable_alter()->clear_other_password();
 }
 
+/// For the same reason.
+void drop_prepared_keys(access::AccessCommand& command) {
+  const auto drop = [](access::Verifier& verifier) {
+    verifier.clear_prepared_stored_key();
+    verifier.clear_prepared_server_key();
+  };
+  const auto drop_both = [&](auto& role) {
+    if (role.has_password()) drop(*role.mutable_password());
+    if (role.has_other_password()) drop(*role.mutable_other_password());
+  };
+  if (command.has_create()) drop_both(*command.mutable_create());
+  if (command.has_found()) drop_both(*command.mutable_found());
+  if (command.has_alter()) drop_both(*command.mutable_alter());
+}
+
 void add_grants(Rights& rights, const Grants& grants) {
   for (const auto& [resource, permissions] : grants) {
     rights.grants[resource].add(permissions);
@@ -258,6 +283,7 @@ Status AccessState::change(BytesView command) {
   if (!parsed.ParseFromArray(command.data(), static_cast<int>(command.size())))
     return fail(ErrorCode::invalid_argument, "malformed access command");
   if (!check_acl_level()) drop_other_password(parsed);
+  if (level_ && level_() < prepared_keys_feature_level) drop_prepared_keys(parsed);
   const bool keeps_chains_open = roles_.empty() && !parsed.guards_chains();
   switch (parsed.command_case()) {
     case access::AccessCommand::kCreate:

@@ -129,7 +129,7 @@ Task<Result<PasswordVerifier>> Authenticator::verifier(std::string password, Scr
   auto made = std::make_shared<PasswordVerifier>();
   CO_TRY_STATUS(co_await run([made, password = std::move(password), salt = random_bytes(random_, password_salt_bytes),
                               iterations = iterations_for(hash, options_.iterations), hash] {
-    *made = make_verifier(password, salt, iterations, hash);
+    *made = make_new_verifier(password, salt, iterations, hash);
     return Status();
   }));
   co_return std::move(*made);

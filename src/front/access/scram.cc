@@ -5,10 +5,12 @@
 
 #include <charconv>
 #include <span>
+#include <vector>
 
 #include "engine/base/assert.h"
 #include "engine/base/base64.h"
 #include "engine/base/digest.h"
+#include "front/access/saslprep.h"
 
 namespace asterism {
 namespace {
@@ -53,6 +55,16 @@ PasswordVerifier make_verifier(std::string_view password, BytesView salt, uint32
   return verifier_from_salted(salted_password(password, salt, iterations, hash), salt, iterations, hash);
 }
 
+PasswordVerifier make_new_verifier(std::string_view password, BytesView salt, uint32_t iterations, ScramHash hash) {
+  PasswordVerifier verifier = make_verifier(password, salt, iterations, hash);
+  const std::string prepared = saslprep(password);
+  if (prepared == password) return verifier;
+  PasswordVerifier of_prepared = make_verifier(prepared, salt, iterations, hash);
+  verifier.prepared_stored_key = std::move(of_prepared.stored_key);
+  verifier.prepared_server_key = std::move(of_prepared.server_key);
+  return verifier;
+}
+
 bool password_fits(const PasswordVerifier& verifier, std::string_view password) {
   const PasswordVerifier given = make_verifier(password, verifier.salt, verifier.iterations, verifier.hash);
   return equal_in_constant_time(given.stored_key, verifier.stored_key);
@@ -63,39 +75,47 @@ bool equal_in_constant_time(BytesView a, BytesView b) {
 }
 
 std::string format_verifier(const PasswordVerifier& verifier) {
-  return fmt::format("{}${}:{}${}:{}", mechanism_name(verifier.hash), verifier.iterations, to_base64(verifier.salt),
-                     to_base64(verifier.stored_key), to_base64(verifier.server_key));
+  std::string text =
+      fmt::format("{}${}:{}${}:{}", mechanism_name(verifier.hash), verifier.iterations, to_base64(verifier.salt),
+                  to_base64(verifier.stored_key), to_base64(verifier.server_key));
+  if (verifier.prepared_stored_key.empty()) return text;
+  return fmt::format("{}${}:{}", text, to_base64(verifier.prepared_stored_key),
+                     to_base64(verifier.prepared_server_key));
 }
 
 Result<PasswordVerifier> parse_verifier(std::string_view text) {
-  // mechanism $ iterations : salt $ stored : server
-  constexpr char separators[] = {'$', ':', '$', ':'};
-  std::string_view parts[5];
-  for (size_t i = 0; i < 4; ++i) {
-    const size_t end = text.find(separators[i]);
-    if (end == std::string_view::npos) return fail(ErrorCode::invalid_argument, "this is no SCRAM-SHA-256 verifier");
-    parts[i] = text.substr(0, end);
+  // mechanism $ iterations : salt $ stored : server, and perhaps $ prepared stored : prepared server
+  std::vector<std::string_view> parts;
+  for (const char separator : std::string_view("$:$:$:")) {
+    const size_t end = text.find(separator);
+    if (end == std::string_view::npos) break;
+    parts.push_back(text.substr(0, end));
     text.remove_prefix(end + 1);
   }
-  parts[4] = text;
+  parts.push_back(text);
+  if (parts.size() != 5 && parts.size() != 7)
+    return fail(ErrorCode::invalid_argument, "this is no SCRAM-SHA-256 verifier");
   PasswordVerifier verifier;
   if (parts[0] == mechanism_name(ScramHash::sha512)) verifier.hash = ScramHash::sha512;
   const size_t hash_bytes = digest_bytes(verifier.hash);
   const char* end = parts[1].data() + parts[1].size();
   const auto number = std::from_chars(parts[1].data(), end, verifier.iterations);
+  const auto read_key = [&](size_t part, Bytes& key) {
+    return part >= parts.size() || (from_base64(parts[part], key) && key.size() == hash_bytes);
+  };
   const bool fits = parts[0] == mechanism_name(verifier.hash) && number.ec == std::errc() && number.ptr == end &&
                     verifier.iterations >= iterations_least && verifier.iterations <= iterations_most &&
-                    from_base64(parts[2], verifier.salt) && from_base64(parts[3], verifier.stored_key) &&
-                    from_base64(parts[4], verifier.server_key) && verifier.stored_key.size() == hash_bytes &&
-                    verifier.server_key.size() == hash_bytes;
+                    from_base64(parts[2], verifier.salt) && read_key(3, verifier.stored_key) &&
+                    read_key(4, verifier.server_key) && read_key(5, verifier.prepared_stored_key) &&
+                    read_key(6, verifier.prepared_server_key);
   if (!fits) return fail(ErrorCode::invalid_argument, "this is no SCRAM-SHA-256 verifier");
   return verifier;
 }
 
 std::string format_new_verifiers(std::string_view password, BytesView salt) {
   constexpr ScramHash other = ScramHash::sha512;
-  return format_verifier(make_verifier(password, salt)) + ' ' +
-         format_verifier(make_verifier(password, salt, iterations_for(other), other));
+  return format_verifier(make_new_verifier(password, salt, password_iterations, ScramHash::sha256)) + ' ' +
+         format_verifier(make_new_verifier(password, salt, iterations_for(other), other));
 }
 
 Result<VerifierPair> parse_verifiers(std::string_view text) {

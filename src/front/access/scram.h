@@ -28,6 +28,9 @@ struct PasswordVerifier {
   uint32_t iterations = 0;
   Bytes stored_key, server_key;  // digest_bytes() each
   ScramHash hash = ScramHash::sha256;
+  /// Of the password after SASLprep (RFC 4013), which clients of PostgreSQL apply and most of Kafka do not. Empty where
+  /// that changes nothing, as in ASCII.
+  Bytes prepared_stored_key{}, prepared_server_key{};
 
   bool operator==(const PasswordVerifier&) const = default;
 };
@@ -41,9 +44,11 @@ constexpr uint32_t iterations_for(ScramHash hash, uint32_t of_sha256 = password_
 inline constexpr size_t password_salt_bytes = 16;
 inline constexpr size_t password_bytes_max = 1024;
 
-/// The password is taken as it is: SASLprep (RFC 4013), which changes nothing in ASCII, is not applied.
+/// Of the password's bytes as they are, without the prepared keys.
 PasswordVerifier make_verifier(std::string_view password, BytesView salt, uint32_t iterations = password_iterations,
                                ScramHash hash = ScramHash::sha256);
+/// The same with the prepared keys, for a password that a role gets.
+PasswordVerifier make_new_verifier(std::string_view password, BytesView salt, uint32_t iterations, ScramHash hash);
 /// From a SaltedPassword (RFC 5802 section 3) that a client has computed. Fast.
 PasswordVerifier verifier_from_salted(BytesView salted, BytesView salt, uint32_t iterations, ScramHash hash);
 /// Takes the same time whether the password fits or not.
@@ -51,7 +56,8 @@ bool password_fits(const PasswordVerifier& verifier, std::string_view password);
 /// Takes a time that depends on the lengths only.
 bool equal_in_constant_time(BytesView a, BytesView b);
 
-/// RFC 5803: "SCRAM-SHA-256$<iterations>:<salt>$<stored key>:<server key>", base64.
+/// RFC 5803: "SCRAM-SHA-256$<iterations>:<salt>$<stored key>:<server key>", base64. Prepared keys follow as
+/// "$<stored key>:<server key>".
 std::string format_verifier(const PasswordVerifier& verifier);
 /// Errors: invalid_argument.
 Result<PasswordVerifier> parse_verifier(std::string_view text);

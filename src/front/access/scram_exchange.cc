@@ -64,14 +64,21 @@ Result<Bytes> ScramExchange::finish(BytesView client_final) const {
       !from_base64(client_final.substr(proof_at + 3), proof))
     return malformed();
   const Bytes message = fmt::format("{},{},{}", client_first_, server_first_, client_final.substr(0, proof_at));
-  Bytes key = hmac(verifier_.hash, verifier_.stored_key, message);
   // Librdkafka before 2.6.1 has its own part of the nonce there twice; Kafka's brokers take that, too.
-  if (binding != header_ || !nonce->ends_with(nonce_) || proof.size() != key.size())
+  if (binding != header_ || !nonce->ends_with(nonce_) || proof.size() != digest_bytes(verifier_.hash))
     return fail(ErrorCode::unauthorized, "the login does not belong together");
-  for (size_t i = 0; i < key.size(); ++i) key[i] = static_cast<char>(key[i] ^ proof[i]);
-  if (!equal_in_constant_time(digest(verifier_.hash, key), verifier_.stored_key))
-    return fail(ErrorCode::unauthorized, "Provided username {} and/or password are incorrect", user_);
-  return "v=" + to_base64(hmac(verifier_.hash, verifier_.server_key, message));
+  const auto proves = [&](BytesView stored_key) {
+    Bytes key = hmac(verifier_.hash, stored_key, message);
+    for (size_t i = 0; i < key.size(); ++i) key[i] = static_cast<char>(key[i] ^ proof[i]);
+    return equal_in_constant_time(digest(verifier_.hash, key), stored_key);
+  };
+  const auto signed_with = [&](BytesView server_key) {
+    return "v=" + to_base64(hmac(verifier_.hash, server_key, message));
+  };
+  if (proves(verifier_.stored_key)) return signed_with(verifier_.server_key);
+  if (!verifier_.prepared_stored_key.empty() && proves(verifier_.prepared_stored_key))
+    return signed_with(verifier_.prepared_server_key);
+  return fail(ErrorCode::unauthorized, "Provided username {} and/or password are incorrect", user_);
 }
 
 }  // namespace asterism

@@ -41,6 +41,21 @@ TEST(ScramExchange, RefusesWhatDoesNotFit) {
   EXPECT_EQ(finish("").error().code, ErrorCode::invalid_argument);
 }
 
+TEST(ScramExchange, TakesAPasswordWithAndWithoutSaslprep) {
+  const auto finish = [](const PasswordVerifier& verifier) {
+    auto exchange = ScramExchange::begin(client_first).value();
+    (void)exchange.challenge(parse_verifier(format_verifier(verifier)).value(), server_nonce);
+    return exchange.finish(client_final);
+  };
+  // The client has turned the password into "pencil".
+  const std::string_view with_soft_hyphen = "pen\u00ADcil";
+  const PasswordVerifier verifier = make_new_verifier(with_soft_hyphen, pencil().salt, 4096, ScramHash::sha256);
+  EXPECT_EQ(finish(verifier).value(), "v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4=");
+  EXPECT_EQ(verifier.stored_key, make_verifier(with_soft_hyphen, pencil().salt, 4096).stored_key);
+  EXPECT_EQ(make_new_verifier("pencil", pencil().salt, 4096, ScramHash::sha256), pencil());
+  EXPECT_FALSE(finish(make_new_verifier("pen\u00A0cil", pencil().salt, 4096, ScramHash::sha256)));
+}
+
 TEST(ScramExchange, ReadsNames) {
   EXPECT_EQ(ScramExchange::begin("n,,n=a=2Cb=3Dc,r=x").value().user(), "a,b=c");
   for (const char* bad : {"", "n,,", "p=tls-unique,,n=a,r=x", "n,a=b,n=a,r=x", "n,,n=a=2,r=x", "n,,n=a", "n,,r=x,n=a"})
