@@ -90,6 +90,8 @@ static HttpResponse health_page(Node& node) {
   if (node.state() != NodeState::serving && !is_full_like_others)
     return HttpResponse::text(503, std::string(to_string(node.state())) + "\n");
   if (verdict.steps_aside()) return HttpResponse::text(503, fmt::format("sick: {}\n", describe(verdict.ailment)));
+  if (node.liveness().is_unreachable())
+    return HttpResponse::text(503, "unreachable: the other nodes count it as down\n");
   const Health health = node.health();
   if (health.metadata_has_majority()) return HttpResponse::text(200, "serving\n");
   std::vector<std::string> services;

@@ -187,6 +187,12 @@ Task<std::vector<Problem>> Node::find_problems(Instant deadline) {
       problems.push_back(
           {"cluster", fmt::format("{} takes no writes: its log says how much room its disk needs", node.name), false});
   }
+  if (liveness().is_unreachable())
+    problems.push_back(
+        {"cluster",
+         fmt::format(
+             "no other node reaches {} at {}: a firewall blocks that, or their node.toml has another address for it",
+             parts.config.name, Address{parts.config.address, parts.config.rpc_port}.to_string())});
   if (!health().voters_are_complete())
     problems.push_back({"cluster", "the voters of the metadata are not complete yet", false, 1});
   if (const size_t moving = cluster().change() ? 0 : cluster().groups().moving(); moving > 0)

@@ -103,6 +103,34 @@ def test_a_node_that_leaves_two_others_names_its_wallet_and_they_name_their_outa
         assert "No majority without n2: the cluster" in must(cluster, "node", "stop", "n2")
 
 
+def test_a_repeated_decommission_does_not_call_a_folder_with_a_wallet_dispensable(tmp_path):
+    with Cluster(tmp_path / "data", nodes=4) as cluster:
+        bitcoin(cluster, 3, "createwallet", "savings")
+        must(cluster, "node", "decommission", "n4")
+        # As if the first command had been interrupted before its last step.
+        (cluster.data / "n4/node.toml.left").rename(cluster.data / "n4/node.toml")
+        assert "may hold data that never moves" in must(cluster, "node", "decommission", "n4")
+
+
+def test_a_node_at_an_address_that_no_other_knows_is_not_healthy(tmp_path):
+    with Cluster(tmp_path / "data") as cluster:
+        must(cluster, "node", "stop", "n3")
+        settings = cluster.data / "n3/node.toml"
+        settings.write_text(settings.read_text().replace('"127.0.0.3"', '"127.0.0.13"'))
+        must(cluster, "node", "start", "n3")
+        moved = f"127.0.0.13:{cluster.nodes[2]['http']}"
+        wait_until(lambda: requests.get(f"http://{moved}/healthz", timeout=5).text.startswith("unreachable"), 20, "its verdict")
+        assert requests.get(f"http://{moved}/healthz", timeout=5).status_code == 503
+        assert "no other node reaches n3 at 127.0.0.13" in requests.get(f"http://{moved}/problems", timeout=30).text
+        assert command("status", "--check", "--server", moved).returncode == 1
+
+
+def test_the_pid_file_names_the_process_and_nothing_else(tmp_path):
+    with Cluster(tmp_path / "data", nodes=1) as cluster:
+        assert (cluster.data / "n1/node.pid").read_text() == f"{cluster.nodes[0]['pid']}\n"
+        assert (cluster.data / "up.pid").read_text() == f"{cluster.up.pid}\n"
+
+
 def test_force_ends_the_wait_of_an_earlier_drain(tmp_path):
     with Cluster(tmp_path / "data") as cluster:
         must(cluster, "node", "stop", "n3")

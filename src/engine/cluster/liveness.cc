@@ -43,6 +43,7 @@ Result<Bytes> Liveness::answer_ping(const RpcRequest& request) {
   ByteReader in(request.payload);
   Peer& peer = peers_[request.from];
   peer.has_called = true;
+  pinged_at_ = executor_.now();
   const uint64_t level = request.payload.empty() ? first_feature_level : in.varint();
   if (!in.failed()) peer.level = static_cast<FeatureLevel>(std::min<uint64_t>(level, UINT32_MAX));
   note_condition(request.from, in.at_end() ? 0 : in.u8());
@@ -129,6 +130,12 @@ std::vector<NodeId> Liveness::callers() const {
   for (const auto& [node, peer] : peers_)
     if (peer.has_called) nodes.push_back(node);
   return nodes;
+}
+
+bool Liveness::is_unreachable() const {
+  constexpr Duration unpinged_max = 3s;
+  if (executor_.now() - pinged_at_ <= unpinged_max) return false;
+  return std::ranges::any_of(peers_, [](const auto& entry) { return entry.second.answers; });
 }
 
 std::optional<FeatureLevel> Liveness::level_of(NodeId node) const {

@@ -46,6 +46,8 @@ class Liveness {
   const std::map<NodeId, NodeVerdict>& unwell() const { return unwell_; }
   /// The nodes that have pinged this one, watched or not.
   std::vector<NodeId> callers() const;
+  /// Whether other nodes answer this one, and none has pinged it for some seconds. They count it as down.
+  bool is_unreachable() const;
 
   /// Starts to watch a node; again: nothing happens.
   void watch(NodeId node);
@@ -111,6 +113,7 @@ class Liveness {
   std::map<NodeId, Peer> peers_;
   std::unique_ptr<Gossip> gossip_;
   std::map<NodeId, std::unique_ptr<Pinged>> pinged_;
+  Instant pinged_at_ = executor_.now();  // by any node
   FeatureLevel own_level_ = first_feature_level;
   NodeVerdict own_verdict_;
   std::map<NodeId, NodeVerdict> unwell_;

@@ -43,6 +43,7 @@ Task<Status> Liveness::exchange_rumours(NodeId node, Pinged& pinged) {
 
 Result<Bytes> Liveness::answer_gossip(const RpcRequest& request) {
   peers_[request.from].has_called = true;
+  pinged_at_ = executor_.now();
   gossip_->called_at = executor_.now();
   if (gossip_->is_used && !answers(request.from)) gossip_->doubts.insert(request.from);
   refresh_own_rumour();
