@@ -82,7 +82,8 @@ std::vector<Problem> Node::find_loss_risks() const {
   note("the metadata", risks.of(parts.member->host.raft(metadata_shard).configuration().voters));
   for (const Shard& shard : cluster.shards() | std::views::values) {
     const std::optional<LossRisk> risk = risks.of(shard.replicas);
-    const bool keeps_local_quorum = risk && risk->domain == FailureDomain::datacenter && !risk->loses_data;
+    const bool stops_quorum = risk && risk->domain == FailureDomain::datacenter && !risk->loses_data;
+    const bool keeps_local_quorum = stops_quorum && parts.shard_service->has_local_quorums(shard.scope);
     if (!keeps_local_quorum) note(shard.scope, risk);
   }
   for (const GroupInfo& group : cluster.groups().all() | std::views::values)

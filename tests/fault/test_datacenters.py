@@ -60,6 +60,19 @@ def test_rows_of_a_keyspace_without_places_outlive_the_removal_of_a_datacenter(t
         assert {row["id"] for row in shop.cql(cluster, "SELECT id FROM shop.items")} == set(range(50))
 
 
+def test_status_warns_of_a_keyspace_without_places_that_one_datacenter_would_stop(tmp_path):
+    def warnings():
+        return [each["what"] for each in shop.run_json(cluster, "status")[0]["warnings"]]
+
+    with Cluster(tmp_path / "data", nodes=4, datacenters=2) as cluster:
+        topology = "WITH replication = {'class': 'NetworkTopologyStrategy', 'dc1': 2, 'dc2': 2}"
+        shop.cql(cluster, "CREATE KEYSPACE simple WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 3};"
+                          f"CREATE KEYSPACE placed {topology}")
+        add_node(cluster, "dc3")
+        wait_until(lambda: len(warnings()) == 1 and "keyspace" in warnings()[0], 60, "one warning to be left", every=0.3)
+        assert warnings()[0].startswith("the loss of one datacenter can stop keyspace simple: run ALTER KEYSPACE")
+
+
 @contextlib.contextmanager
 def consumer_in(cluster, datacenter):
     """Gives a function that returns how many records have come, and the brokers that the partitions are read from."""

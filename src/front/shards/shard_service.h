@@ -60,6 +60,8 @@ class ShardService : public Service {
 
   // For operators and the balancer.
 
+  /// Whether each datacenter has its own replicas of the scope, which serve without the others.
+  virtual bool has_local_quorums(const std::string& scope) const = 0;
   /// What the shards of each scope store and do.
   virtual Task<std::vector<BalanceScope>> measure(Instant deadline) = 0;
   /// It counts its requests itself, in place of ServiceContext::traffic.

@@ -74,6 +74,11 @@ Task<Result<boost::json::array>> TablesService::compare_replicas(Instant deadlin
   co_return found;
 }
 
+bool TablesService::has_local_quorums(const std::string& scope) const {
+  const Keyspace* keyspace = parts_.schema.keyspace(scope);
+  return keyspace != nullptr && !keyspace->rule().simple;
+}
+
 std::vector<uint32_t> TablesService::tables_of(const std::string& scope) const {
   std::vector<uint32_t> numbers;
   if (const Keyspace* keyspace = parts_.schema.keyspace(scope))

@@ -55,6 +55,7 @@ class TablesService final : public ShardService {
   Repairs repairs() const override;
   Task<Result<boost::json::array>> compare_replicas(Instant deadline) override;
 
+  bool has_local_quorums(const std::string& scope) const override;
   std::vector<uint32_t> tables_of(const std::string& scope) const override;
   std::optional<std::string> table_name(uint32_t number) const override;
   uint64_t schema_version() const override { return parts_.schema.version_index(); }
