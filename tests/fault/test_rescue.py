@@ -13,7 +13,7 @@ import queues
 import shop
 import streams
 from answered import states
-from cluster import Cluster, nodes_agree, own_status, wait_until
+from cluster import Cluster, is_alive, nodes_agree, own_status, wait_until
 from emergency import ROWS, RECORDS, begun, begun_command, counts, fill, must, produce, run, wait_for_ok
 from load import Load
 from zookeeper import kazoo
@@ -160,6 +160,8 @@ def test_the_old_majority_returns_and_learns_that_it_is_out(cluster):
     cluster.thaw(2)
     for old in cluster.nodes[1:]:
         wait_until(lambda: (own_status(old) or {}).get("state") == "left", 30, f"{old['name']} to learn that it is out")
+    assert "n2 has stopped" in must(cluster, "node", "stop", "n2")
+    wait_until(lambda: not is_alive(cluster.nodes[1]["pid"]), 10, "n2 to end")
     cluster.kill_all()
     cluster.start(0)
     with begun(cluster, "start", "n2") as second, begun(cluster, "start", "n3") as third:

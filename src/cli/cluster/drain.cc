@@ -33,6 +33,12 @@ bool is_drained(const NodeConfig& node) {
   return status && text_member(*status, "state") == "drained";
 }
 
+/// Such a node refuses a drain, since the cluster does without it already.
+bool is_out_of_service(const NodeConfig& node) {
+  const std::string state = text_member(status_of_node(node).value_or(boost::json::object()), "state");
+  return state == "starting" || state == "full" || state == "failed" || state == "left";
+}
+
 /// The machine's nodes, without cores that are being added: those have no clients yet.
 std::vector<NodeConfig> nodes_to_drain(const NodeConfig& first) {
   std::vector<NodeConfig> nodes = with_further_nodes({first});
@@ -72,9 +78,10 @@ Status wait_until_drained(const NodeConfig& node) {
   return fail(ErrorCode::timeout, "{} is not drained yet: {}", node.name, last.message);
 }
 
-Status drain(const DrainOptions& options, const NodeConfig& config) {
+Status drain(const DrainOptions& options, const NodeConfig& config, bool is_for_stop) {
   if (!running_process(config)) return fail(ErrorCode::not_found, "{} does not run", config.name);
-  const std::vector<NodeConfig> nodes = nodes_to_drain(config);
+  std::vector<NodeConfig> nodes = nodes_to_drain(config);
+  if (is_for_stop) std::erase_if(nodes, is_out_of_service);
   for (const NodeConfig& node : nodes)
     TRY_STATUS(post_to_node(node, options.force ? "/drain?force=true" : "/drain", drain_post_limit));
   for (const NodeConfig& node : nodes) TRY_STATUS(wait_until_drained(node));
@@ -88,7 +95,7 @@ void print_drain_outcome(const DrainOptions& options, const char* event, const N
 
 Status run_drain(const DrainOptions& options) {
   TRY(const NodeConfig config, find_node(options.data, options.name));
-  TRY_STATUS(drain(options, config));
+  TRY_STATUS(drain(options, config, false));
   print_drain_outcome(
       options, "node_drained", config,
       "{0} serves no clients any more and may be stopped; asterism node start {0} --data {1} brings it back");
@@ -100,7 +107,7 @@ Status run_stop(const DrainOptions& options) {
   const auto hangs = [](const NodeConfig& node) { return running_process(node) && !status_of_node(node); };
   const std::vector<NodeConfig> nodes = with_further_nodes({config});
   const auto hanging = std::ranges::find_if(nodes, hangs);
-  if (hanging == nodes.end()) TRY_STATUS(drain(options, config));
+  if (hanging == nodes.end()) TRY_STATUS(drain(options, config, true));
   if (hanging != nodes.end() && !options.force)
     return fail(ErrorCode::timeout, "{} does not answer, so it cannot be drained: --force stops {} without that",
                 hanging->name, config.name);

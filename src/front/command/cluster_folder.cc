@@ -437,8 +437,14 @@ std::vector<Error> set_file_modes(const NodeConfig& config) {
   return errors;
 }
 
+/// The file itself has the id alone, for `kill $(cat node.pid)`.
+static std::string started_path(const std::string& pid_path) { return pid_path + ".started"; }
+
 std::optional<ProcessName> process_in_file(const std::string& path) {
-  auto text = read_file(path, 100);
+  constexpr uint64_t bytes_max = 100;
+  auto text = read_file(path, bytes_max);
+  // A process of an earlier release has both numbers there.
+  if (text && !text->contains(' ')) text = read_file(started_path(path), bytes_max);
   if (!text) return std::nullopt;
   ProcessName process;
   const char* end = text->data() + text->size();
@@ -451,7 +457,8 @@ std::optional<ProcessName> process_in_file(const std::string& path) {
 
 Status write_process_file(const std::string& path) {
   const ProcessName self = current_process();
-  return write_file(path, fmt::format("{} {}\n", self.pid, self.start_ticks));
+  TRY_STATUS(write_file(started_path(path), fmt::format("{} {}\n", self.pid, self.start_ticks)));
+  return write_file(path, fmt::format("{}\n", self.pid));
 }
 
 std::optional<ProcessName> running_process(const NodeConfig& config) {

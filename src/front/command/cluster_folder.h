@@ -1,5 +1,6 @@
 // The folder of a cluster whose nodes run on this machine: one folder per node (n1, n2, …), each with
-//   node.toml  its settings          node.pid   its process while it runs: "<pid> <start ticks>"
+//   node.toml  its settings          node.pid   the id of its process while it runs
+//   node.pid.started  "<pid> <start ticks>", which tells that process from a later one with its id
 //   node.lock  held while it runs    node.log   its log          data/   everything it stores
 //   node.pem, node.key  its certificate, where `up --tls` made one; ca.pem and ca.key of the cluster signed it
 //   node.secret  made by its process: commands that show it can read the folder
