@@ -9,7 +9,7 @@ import databases
 import ethereum
 import queues
 from acknowledged import ALL, Writers
-from cluster import Cluster, own_status, wait_until
+from cluster import Cluster, command, own_status, wait_until
 from emergency import CONTENT, begun, file_url, must, new_disk, run, upload
 
 

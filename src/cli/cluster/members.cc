@@ -411,17 +411,24 @@ Status cancel(const MemberCommandOptions& options) {
   return {};
 }
 
-/// What the node has and no other. Not all of that moves when the node leaves.
-std::vector<std::string> only_copies_of(const MemberCommandOptions& options) {
+/// What the node has and no other. Not all of that moves when the node leaves. None if the node cannot tell.
+std::optional<std::vector<std::string>> only_copies_of(const MemberCommandOptions& options) {
+  constexpr Duration patience = 5s;
   std::vector<std::string> found;
-  const auto problems = ask_problems(ask_status(options.data).value_or(std::vector<NodeAnswer>()));
-  if (!problems) return found;
-  for (const boost::json::value& each : array_member(*problems, "obstacles")) {
-    const boost::json::object* obstacle = each.if_object();
-    if (obstacle && text_member(*obstacle, "kind") == "only_copy" && text_member(*obstacle, "node") == options.name)
+  const auto told = look_until(patience, [&]() -> std::optional<Status> {
+    const auto problems = ask_problems(ask_status(options.data).value_or(std::vector<NodeAnswer>()));
+    if (!problems) return std::nullopt;
+    found.clear();
+    for (const boost::json::value& each : array_member(*problems, "obstacles")) {
+      const boost::json::object* obstacle = each.if_object();
+      if (obstacle == nullptr || text_member(*obstacle, "node") != options.name) continue;
+      // A node that does not answer, or is incomplete, may not have told everything.
+      if (text_member(*obstacle, "kind") != "only_copy") return std::nullopt;
       found.push_back(text_member(*obstacle, "what"));
-  }
-  return found;
+    }
+    return Status();
+  });
+  return told ? std::optional(found) : std::nullopt;
 }
 
 /// A node leaves: by itself or, where it is dead, without being asked.
@@ -439,7 +446,7 @@ Status leave(const MemberCommandOptions& options, bool dead) {
   // A dead node may have gone with the other change, and a live one after an earlier command was interrupted.
   const bool was_member = config.id.value < count_at(status, "next_node") && !has_change_about(status, config.name);
   const bool has_gone = !is_member(status, options.name) && (dead || was_member);
-  const std::vector<std::string> only_copies = dead ? std::vector<std::string>() : only_copies_of(options);
+  const auto only_copies = dead || has_gone ? std::nullopt : only_copies_of(options);
   if (!has_gone && !shows_change(status, what, options.name)) {
     Status answer = post_to_cluster(options.data, dead ? "/members/remove_dead" : "/members/remove",
                                     {{"name", options.name}, {"lose_data", options.lose_data}});
@@ -455,8 +462,10 @@ Status leave(const MemberCommandOptions& options, bool dead) {
   const auto problems = ask_problems(ask_status(options.data).value_or(std::vector<NodeAnswer>()));
   const bool has_losses = problems && !array_member(*problems, "errors").empty();
   std::string advice = "can be deleted";
+  if (!dead && !only_copies) advice = "may hold data that never moves: read docs/operate/grow.md before you delete it";
   if (has_losses) advice = "may hold data that asterism status reports as lost";
-  if (!only_copies.empty()) advice = fmt::format("may hold data that has not moved: {}", fmt::join(only_copies, "; "));
+  if (only_copies && !only_copies->empty())
+    advice = fmt::format("may hold data that has not moved: {}", fmt::join(*only_copies, "; "));
   const std::string folder = file_exists(config.data_folder) ? config.data_folder : "on its machine";
   print_change_outcome(options, "node_removed", config, watched,
                        fmt::format("{} has left the cluster: {} moved. Its folder {} {}", config.name,
