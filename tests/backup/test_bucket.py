@@ -97,6 +97,14 @@ def test_requests_are_repeated(source, bucket, fault):
     assert bucket.objects[LOCK].startswith(b"0 ")
 
 
+def test_a_bucket_may_have_object_lock_and_empty_pages(source, bucket):
+    bucket.has_object_lock, bucket.empty_pages = True, 2
+    shop.run(source, "backup", URL)
+    assert verified() == [1]
+    bucket.objects["letters/first"] = b"mine"
+    assert "holds other files" in shop.refused(source, "backup", f"s3://{NAME}/letters")
+
+
 def test_refusals_name_their_cause(source, bucket, monkeypatch):
     assert "holds no backup" in shop.refused(source, "restore", URL)
     assert "NoSuchBucket" in shop.refused(source, "backup", "s3://other")

@@ -1,5 +1,6 @@
 """A server of S3 with one bucket, in this process: what backups use of the protocol, with signatures checked."""
 
+import base64
 import hashlib
 import hmac
 import http.server
@@ -93,6 +94,8 @@ class Bucket:
         self.objects, self.requests, self.connections = {}, [], 0
         self.intercept = lambda method, key: None
         self.obeys_conditions = True
+        self.has_object_lock = False  # it then takes no object without a checksum
+        self.empty_pages = 0  # with which each listing begins
         self.mutex = threading.Lock()
         self.server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
         self.server.bucket = self
@@ -137,6 +140,8 @@ class Bucket:
             return error(404, "NoSuchKey")
         if method == "GET":
             return 200, present, {"ETag": etag(present)}
+        if self.has_object_lock and headers.get("Content-MD5") != base64.b64encode(hashlib.md5(body).digest()).decode():
+            return error(400, "InvalidRequest")
         if self.obeys_conditions and present is not None:
             if "If-None-Match" in headers or headers.get("If-Match", etag(present)) != etag(present):
                 return error(412, "PreconditionFailed")
@@ -144,7 +149,11 @@ class Bucket:
         return 200, b"", {"ETag": etag(body)}
 
     def page(self, query):
-        after = query.get("continuation-token", "").removeprefix("after &")
+        token = query.get("continuation-token", "empty &0")
+        if token.startswith("empty &") and (number := int(token.removeprefix("empty &"))) < self.empty_pages:
+            return 200, (f"<ListBucketResult><IsTruncated>true</IsTruncated><NextContinuationToken>empty &amp;{number + 1}"
+                         "</NextContinuationToken></ListBucketResult>").encode(), {}
+        after = token.removeprefix("after &") if token.startswith("after &") else ""
         keys = sorted(key for key in self.objects if key.startswith(query["prefix"]) and key > after)
         shown, goes_on = keys[:KEYS_OF_A_PAGE], len(keys) > KEYS_OF_A_PAGE
         xml = "".join(f"<Contents><Key>{escape(key)}</Key></Contents>" for key in shown)

@@ -17,11 +17,19 @@ class BucketStore final : public BackupStore {
   explicit BucketStore(std::unique_ptr<S3Client> client) : client_(std::move(client)) {}
 
   Result<Contents> contents() override {
-    TRY(S3Page page, client_->list("", ""));
-    // Consoles create a folder as an empty object with the prefix as its key.
-    std::erase(page.keys, "");
-    if (page.keys.empty()) return Contents::nothing;
-    return std::ranges::any_of(page.keys, is_file_of_backups) ? Contents::backups : Contents::other_files;
+    // A page may have fewer keys than a full one, even none, and still not be the last.
+    constexpr size_t full_page_keys = 1000;
+    size_t other_files = 0;
+    std::string token;
+    do {
+      TRY(S3Page page, client_->list("", token));
+      // Consoles create a folder as an empty object with the prefix as its key.
+      std::erase(page.keys, "");
+      if (std::ranges::any_of(page.keys, is_file_of_backups)) return Contents::backups;
+      other_files += page.keys.size();
+      token = page.next;
+    } while (!token.empty() && other_files < full_page_keys);
+    return other_files == 0 ? Contents::nothing : Contents::other_files;
   }
 
   Result<std::vector<std::string>> list(const std::string& folder) override {

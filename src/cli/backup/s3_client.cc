@@ -1,5 +1,7 @@
 #include "cli/backup/s3_client.h"
 
+#include "engine/base/base64.h"
+#include "engine/base/digest.h"
 #include "engine/base/retry.h"
 #include "engine/runtime/real/named_network.h"
 #include "engine/runtime/real/tls.h"
@@ -21,6 +23,14 @@ Duration s3_attempt_limit(uint64_t bytes) {
 std::string etag_of(const HttpResponse& response) {
   const std::string* etag = response.header("ETag");
   return etag != nullptr ? *etag : "";
+}
+
+/// A bucket with Object Lock takes no object without a checksum, and every server of S3 knows this one.
+S3Request put_request(std::string path, BytesView bytes) {
+  return {.method = HttpMethod::put,
+          .path = std::move(path),
+          .headers = {{"content-md5", to_base64(md5(bytes))}},
+          .body = bytes};
 }
 
 }  // namespace
@@ -101,13 +111,13 @@ Result<S3Client::Object> S3Client::get(const std::string& name, uint64_t bytes_m
 }
 
 Status S3Client::put(const std::string& name, BytesView bytes) {
-  TRY_STATUS(send({.method = HttpMethod::put, .path = path_of(name), .body = bytes}, 0, Instant::never()));
+  TRY_STATUS(send(put_request(path_of(name), bytes), 0, Instant::never()));
   return {};
 }
 
 Result<std::string> S3Client::put_if(const std::string& name, BytesView bytes, const std::string& etag,
                                      Instant deadline) {
-  S3Request request{.method = HttpMethod::put, .path = path_of(name), .body = bytes};
+  S3Request request = put_request(path_of(name), bytes);
   if (etag.empty())
     request.headers["if-none-match"] = "*";
   else
