@@ -16,6 +16,12 @@ Task<void> BackupSession::run(Task<Status> call) {
   changed_.wake_all();
 }
 
+void BackupSession::abort(Error why) {
+  cancel();
+  if (!outcome_) outcome_ = fail(std::move(why));
+  changed_.wake_all();
+}
+
 bool BackupSession::is_turn_over() const { return executor_.now() >= turn_began_ + backup_turn; }
 
 Task<void> BackupSession::next_turn() {
@@ -86,13 +92,16 @@ Task<Status> BackupSession::peek() {
     CO_TRY(peeked_, decoder_.next());
     if (peeked_) break;
     while (fed_.empty() && !is_fed_) co_await changed_.wait();
-    if (fed_.empty()) co_return decoder_.finish();
+    if (fed_.empty()) {
+      CO_TRY_STATUS(decoder_.finish());
+      break;
+    }
     queued_bytes_ -= fed_.front().size();
     decoder_.feed(std::move(fed_.front()));
     fed_.pop_front();
     changed_.wake_all();
   }
-  co_return Status();
+  co_return guard_ ? co_await guard_() : Status();
 }
 
 Task<Result<std::optional<BackupRecord>>> BackupSession::next_head() {

@@ -28,7 +28,11 @@ class BackupSession final : public BackupWriter, public BackupReader {
 
   /// Once. `call` writes to this session or reads from it.
   void start(Task<Status> call) { tasks_.spawn(run(std::move(call))); }
+  /// Before start(): the call gets a record only after this has succeeded.
+  void guard_reads(std::function<Task<Status>()> guard) { guard_ = std::move(guard); }
   void cancel() { tasks_.cancel(); }
+  /// Cancels a call that still runs, which then has this outcome.
+  void abort(Error why);
   /// None while the call runs.
   const std::optional<Status>& outcome() const { return outcome_; }
   std::vector<std::string> take_lacking() { return std::exchange(lacking_, {}); }
@@ -65,6 +69,7 @@ class BackupSession final : public BackupWriter, public BackupReader {
   Executor& executor_;
   const std::vector<BackupHint> earlier_hints_;
   std::vector<BackupHint> hints_;
+  std::function<Task<Status>()> guard_;
   BackupChunker chunker_;
   BackupDecoder decoder_;
   std::vector<Chunk> queued_;  // for the command

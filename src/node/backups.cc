@@ -145,7 +145,9 @@ Task<Result<BackupMessage>> Backups::carry_out(BackupMessage request) {
     co_return fail(ErrorCode::unavailable, "the metadata has no quorum");
   if (stopped_) co_return fail(ErrorCode::unavailable, "the node is stopping");
   if (action == "services") co_return list_services();
-  if (action == "begin" || action == "advance") co_return co_await record_progress(std::move(request.head));
+  if (action == "begin") co_return co_await begin_restore(std::move(request.head));
+  if (action == "advance") co_return co_await record_progress(std::move(request.head));
+  if (action == "claimed") co_return tell_claim(request.head);
   if (action == "scheduled") co_return BackupMessage{.head = scheduler_.describe()};
   if (action == "schedule" || action == "unschedule") co_return co_await change_schedule(std::move(request));
   if (action != "plan") co_return open(request.head);
@@ -153,24 +155,51 @@ Task<Result<BackupMessage>> Backups::carry_out(BackupMessage request) {
   co_return co_await plan(*service);
 }
 
-Task<Status> Backups::propose(Bytes command) {
+Task<Result<Bytes>> Backups::propose(Bytes command) {
   CO_TRY_STATUS(member_.cluster.check_active(resting_feature_level));
   const Instant deadline = member_.ports.executor.now() + decide_limit;
-  CO_TRY_STATUS(co_await member_.metadata.propose(OpenRestores::section_name, std::move(command), deadline));
-  co_return Status();
+  co_return co_await member_.metadata.propose(OpenRestores::section_name, std::move(command), deadline);
+}
+
+Task<Result<BackupMessage>> Backups::begin_restore(boost::json::object request) {
+  const Bytes restore = text_or_empty(request, "restore");
+  const Bytes progress = boost::json::serialize(request["progress"]);
+  const bool is_recorded = (co_await member_.wait_for_level(resting_feature_level)).has_value();
+  OpenRestores::Claim claim{.scope = text_or_empty(request, "scope")};
+  if (request.contains("scope") && member_.cluster.level() >= restore_claims_feature_level) {
+    claim.attempt = fmt::format("{:016x}", member_.ports.random.next());
+    CO_TRY(const Bytes ended_claims, co_await propose(OpenRestores::begin(restore, progress, claim)));
+    // Their writers may be stopped or cut off. The margin is for clocks that run at different rates.
+    if (!ended_claims.empty()) co_await sleep_for(restore_claim_lease * 5 / 4);
+    cancel_sessions_of(restore);
+  } else {
+    cancel_sessions_of(restore);
+    if (is_recorded) CO_TRY_STATUS(co_await propose(OpenRestores::begin(restore, progress)));
+  }
+  co_return BackupMessage{.head = {{"recorded", is_recorded}, {"attempt", claim.attempt}}};
 }
 
 Task<Result<BackupMessage>> Backups::record_progress(boost::json::object request) {
-  const Bytes restore = text_or_empty(request, "restore");
   const Bytes progress = boost::json::serialize(request["progress"]);
-  if (request["do"] == "advance") {
-    CO_TRY_STATUS(co_await propose(OpenRestores::advance(restore, progress)));
-    co_return BackupMessage();
+  CO_TRY_STATUS(co_await propose(
+      OpenRestores::advance(text_or_empty(request, "restore"), progress, text_or_empty(request, "attempt"))));
+  co_return BackupMessage();
+}
+
+BackupMessage Backups::tell_claim(const boost::json::object& request) const {
+  const Status claimed = restores_.check_claim(text_or_empty(request, "restore"), text_or_empty(request, "attempt"));
+  return {.head = {{"lost", claimed ? "" : claimed.error().message}}};
+}
+
+/// Before each record of a restore. The lease keeps a node that was cut off from trusting its old metadata.
+Task<Status> Backups::keep_claim(const Bytes& restore, const Bytes& attempt, Instant& lease_end) {
+  while (member_.ports.executor.now() >= lease_end) {
+    const Instant asked_at = member_.ports.executor.now();
+    if (!co_await member_.metadata.barrier(asked_at + backup_request_limit))
+      co_return fail(ErrorCode::unavailable, "the metadata has no quorum");
+    lease_end = asked_at + restore_claim_lease;
   }
-  const bool is_recorded = (co_await member_.wait_for_level(resting_feature_level)).has_value();
-  cancel_sessions_of(restore);
-  if (is_recorded) CO_TRY_STATUS(co_await propose(OpenRestores::begin(restore, progress)));
-  co_return BackupMessage{.head = {{"recorded", is_recorded}}};
+  co_return restores_.check_claim(restore, attempt);
 }
 
 Task<Result<BackupMessage>> Backups::change_schedule(BackupMessage request) {
@@ -191,6 +220,11 @@ void Backups::cancel_sessions_of(BytesView restore) {
   std::erase_if(sessions_, [&](const auto& each) { return each.second.restore == restore; });
 }
 
+Task<Status> Backups::put_to_rest(Bytes restore, OpenRestores::Resting resting) {
+  CO_TRY_STATUS(co_await propose(OpenRestores::put_to_rest(restore, resting)));
+  co_return Status();
+}
+
 /// Services wake in the reverse order, so that applications find their queues and keys awake.
 Task<Status> Backups::end_restore(Bytes restore, RestoreEnd end) {
   CO_TRY_STATUS(co_await propose(OpenRestores::begin_ending(restore)));
@@ -199,7 +233,8 @@ Task<Status> Backups::end_restore(Bytes restore, RestoreEnd end) {
     const std::vector<std::string> names = restores_.resting_names(restore, service);
     for (const std::string& name : names) CO_TRY_STATUS(co_await backup->wake(name, end));
   }
-  co_return co_await propose(OpenRestores::end(restore));
+  CO_TRY_STATUS(co_await propose(OpenRestores::end(restore)));
+  co_return Status();
 }
 
 Result<ServiceBackup*> Backups::find_service(const boost::json::object& request) const {
@@ -256,23 +291,31 @@ Result<Task<Status>> Backups::work_of(const boost::json::object& request, Backup
   if (action != "restore") return fail(ErrorCode::corrupt, "a request about a backup has an unknown action");
   if (!restore.empty() && !member_.options.defects.has(defect::restore_without_rest))
     order.put_to_rest = [this, restore, its_service = text_or_empty(request, "service")](std::string name) {
-      return propose(OpenRestores::put_to_rest(restore, {.service = its_service, .name = std::move(name)}));
+      return put_to_rest(restore, {.service = its_service, .name = std::move(name)});
     };
   return service->restore(order, session);
 }
 
 Result<BackupMessage> Backups::open(const boost::json::object& request) {
   const Bytes restore = text_or_empty(request, "restore");
+  Bytes attempt = text_or_empty(request, "attempt");
+  TRY_STATUS(restores_.check_claim(restore, attempt));
+  // This session ends the claim itself.
+  if (text_or_empty(request, "do") == "end") attempt.clear();
   if (flag_in(request, "abandons")) cancel_sessions_of(restore);
   if (sessions_.size() >= sessions_max)
     return fail(ErrorCode::overloaded,
                 "the node takes part in {} backups and restores; an interrupted one ends in {} s", sessions_max,
                 session_patience / 1s);
   auto session = std::make_shared<BackupSession>(member_.ports.executor, hints_in(request));
+  if (!attempt.empty())
+    session->guard_reads(
+        [this, restore, attempt, lease_end = Instant()]() mutable { return keep_claim(restore, attempt, lease_end); });
   TRY(Task<Status> work, work_of(request, *session));
   session->start(std::move(work));
   const auto id = static_cast<int64_t>(member_.ports.random.next() >> 1);
-  sessions_[id] = {.session = std::move(session), .asked_at = member_.ports.executor.now(), .restore = restore};
+  sessions_[id] = {
+      .session = std::move(session), .asked_at = member_.ports.executor.now(), .restore = restore, .attempt = attempt};
   if (tasks_.size() == 0) tasks_.spawn(expire_sessions());
   return BackupMessage{.head = {{"node", member_.options.self.value}, {"session", id}}};
 }
@@ -280,7 +323,8 @@ Result<BackupMessage> Backups::open(const boost::json::object& request) {
 Result<std::shared_ptr<BackupSession>> Backups::find_session(const boost::json::object& request) {
   const auto found = sessions_.find(number_or_zero(request, "session"));
   if (found == sessions_.end())
-    return fail(ErrorCode::unavailable, "the node has restarted, or the command was silent for {} s",
+    return fail(ErrorCode::unavailable,
+                "the node has restarted, another command has taken the restore over, or this one was silent for {} s",
                 session_patience / 1s);
   found->second.asked_at = member_.ports.executor.now();
   return found->second.session;
@@ -331,6 +375,10 @@ Task<void> Backups::expire_sessions() {
     co_await sleep_for(1s);
     const Instant now = member_.ports.executor.now();
     std::erase_if(sessions_, [&](const auto& each) { return now >= each.second.asked_at + session_patience; });
+    // A service may go on writing after it has read its last record.
+    for (auto& [id, open] : sessions_)
+      if (const Status claimed = restores_.check_claim(open.restore, open.attempt); !claimed)
+        open.session->abort(claimed.error());
   }
 }
 

@@ -11,10 +11,13 @@
 //   read      node, session, wanted (indexes into the    chunks [{sha256, bytes}], ended, lacking, unreplicated; the
 //             chunks of the answer before)               payload is the wanted chunks
 //   check     service, part, home                        node, session
-//   restore   service, part, home, replace, restore      node, session
-//   begin     restore (its id), progress                 recorded (false below resting_feature_level)
-//   advance   restore, progress
-//   end       restore, abandons                          node, session
+//   restore   service, part, home, replace, restore,     node, session
+//             attempt
+//   begin     restore (its id), progress, scope          recorded (false below resting_feature_level), attempt (empty
+//                                                        below restore_claims_feature_level, or without a scope)
+//   advance   restore, attempt, progress
+//   claimed   restore, attempt                           lost (why, if the attempt must write no more)
+//   end       restore, attempt, abandons                 node, session
 //   write     node, session, last; a payload             taken (otherwise it must come again), ended, notes
 //   schedule  a BackupSchedule as the payload            BackupScheduler::describe()
 //   scheduled, unschedule                                likewise
@@ -79,6 +82,7 @@ class Backups {
     std::shared_ptr<BackupSession> session;
     Instant asked_at;
     Bytes restore;  // the id of its restore, if that has a record
+    Bytes attempt;  // whose claim it needs; empty: none
   };
 
   NodeId node_for(const boost::json::object& request) const;
@@ -90,10 +94,14 @@ class Backups {
   Task<Result<BackupMessage>> plan(ServiceBackup& service);
   Result<BackupMessage> open(const boost::json::object& request);
   Result<Task<Status>> work_of(const boost::json::object& request, BackupSession& session);
-  Task<Status> propose(Bytes command);
+  Task<Result<Bytes>> propose(Bytes command);
+  Task<Result<BackupMessage>> begin_restore(boost::json::object request);
   Task<Result<BackupMessage>> record_progress(boost::json::object request);
+  BackupMessage tell_claim(const boost::json::object& request) const;
+  Task<Status> keep_claim(const Bytes& restore, const Bytes& attempt, Instant& lease_end);
   Task<Result<BackupMessage>> change_schedule(BackupMessage request);
   void cancel_sessions_of(BytesView restore);
+  Task<Status> put_to_rest(Bytes restore, OpenRestores::Resting resting);
   Task<Status> end_restore(Bytes restore, RestoreEnd end);
   Task<Result<BackupMessage>> read(boost::json::object request);
   Task<Result<BackupMessage>> write(BackupMessage request);

@@ -6,7 +6,7 @@ namespace {
 
 /// The first byte of a command. These are stored.
 constexpr char restore_begins = 'b', restore_advances = 'a', name_rests = 'r', restore_is_ending = 'w',
-               restore_ends = 'e';
+               restore_ends = 'e', restore_claims = 'c';
 
 Bytes restore_command(char kind, BytesView id, BytesView first = {}, BytesView second = {}) {
   Bytes command(1, kind);
@@ -23,8 +23,14 @@ size_t resting_bytes(const OpenRestores::Resting& resting, BytesView id) {
 
 Bytes OpenRestores::begin(BytesView id, BytesView progress) { return restore_command(restore_begins, id, progress); }
 
-Bytes OpenRestores::advance(BytesView id, BytesView progress) {
-  return restore_command(restore_advances, id, progress);
+Bytes OpenRestores::begin(BytesView id, BytesView progress, const Claim& claim) {
+  Bytes claimed;
+  ByteWriter(claimed).sized(claim.attempt);
+  return restore_command(restore_claims, id, progress, claimed + claim.scope);
+}
+
+Bytes OpenRestores::advance(BytesView id, BytesView progress, BytesView attempt) {
+  return restore_command(restore_advances, id, progress, attempt);
 }
 
 Bytes OpenRestores::put_to_rest(BytesView id, const Resting& resting) {
@@ -42,12 +48,31 @@ std::vector<std::string> OpenRestores::resting_names(BytesView id, std::string_v
   return names;
 }
 
-Result<Bytes> OpenRestores::apply(uint64_t, BytesView command) {
-  TRY_STATUS(take(command));
-  return Bytes();
+Status OpenRestores::check_claim(const Bytes& id, BytesView attempt) const {
+  const auto found = restores_.find(id);
+  if (attempt.empty() || (found != restores_.end() && found->second.claim.attempt == attempt)) return {};
+  return fail(ErrorCode::closed, "another command has abandoned the restore, or has begun to restore the same data");
 }
 
-Status OpenRestores::take(BytesView command) {
+Result<Bytes> OpenRestores::apply(uint64_t, BytesView command) {
+  Bytes outcome;
+  TRY_STATUS(take(command, outcome));
+  return outcome;
+}
+
+/// Whether there were any.
+bool OpenRestores::end_claims_of(std::string_view scope) {
+  bool has_ended_any = false;
+  for (auto& [id, open] : restores_) {
+    const bool overlaps = open.claim.scope.starts_with(scope) || scope.starts_with(open.claim.scope);
+    if (open.claim.attempt.empty() || !overlaps) continue;
+    open.claim = {};
+    has_ended_any = true;
+  }
+  return has_ended_any;
+}
+
+Status OpenRestores::take(BytesView command, Bytes& outcome) {
   ByteReader in(command);
   const auto kind = static_cast<char>(in.u8());
   const Bytes id(in.sized());
@@ -62,12 +87,22 @@ Status OpenRestores::take(BytesView command) {
   const auto has_ended = [] { return fail(ErrorCode::closed, "another command has ended or abandoned the restore"); };
   switch (kind) {
     case restore_begins:
+    case restore_claims: {
       if (!exists && restores_.size() == restores_max)
         return fail(ErrorCode::too_large, "{} restores have not ended: see asterism status", restores_max);
-      restores_[id] = {.progress = first};
+      Claim claim;
+      if (kind == restore_claims) {
+        ByteReader claimed(second);
+        claim.attempt = claimed.sized();
+        claim.scope = claimed.rest();
+        if (end_claims_of(claim.scope)) outcome = "ended";
+      }
+      restores_[id] = {.progress = first, .claim = std::move(claim)};
       return {};
+    }
     case restore_advances:
       if (!goes_on) return has_ended();
+      TRY_STATUS(check_claim(id, second));
       found->second.progress = first;
       return {};
     case name_rests:
@@ -108,7 +143,8 @@ void OpenRestores::forget(const Bytes& id) {
 Bytes OpenRestores::snapshot() const {
   Bytes commands;
   ByteWriter out(commands);
-  for (const auto& [id, open] : restores_) out.sized(begin(id, open.progress));
+  for (const auto& [id, open] : restores_)
+    out.sized(open.claim.attempt.empty() ? begin(id, open.progress) : begin(id, open.progress, open.claim));
   for (const auto& [resting, id] : resting_) out.sized(put_to_rest(id, resting));
   for (const auto& [id, open] : restores_)
     if (open.is_ending) out.sized(begin_ending(id));
@@ -120,7 +156,7 @@ Status OpenRestores::restore(BytesView snapshot) {
   resting_.clear();
   resting_bytes_ = 0;
   for (ByteReader in(snapshot); !in.at_end();)
-    if (!take(in.sized())) return fail(ErrorCode::corrupt, "the snapshot of the open restores is malformed");
+    if (!apply(0, in.sized())) return fail(ErrorCode::corrupt, "the snapshot of the open restores is malformed");
   return {};
 }
 

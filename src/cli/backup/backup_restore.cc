@@ -53,6 +53,13 @@ std::string RestoreProgress::id() const {
   return fmt::format("{:016x}", xxh3(fmt::format("{}/{}/{}{}", taken_us, choice.service, choice.item, renamed)));
 }
 
+std::string RestoreProgress::scope() const {
+  if (choice.service.empty()) return "";
+  const std::string& item = choice.new_item.empty() ? choice.item : choice.new_item;
+  const bool needs_slash = !item.empty() && !item.ends_with('/');
+  return choice.service + "/" + item + (needs_slash ? "/" : "");
+}
+
 boost::json::object RestoreProgress::to_json() const {
   return {{"backup", choice.number},    {"chosen_service", choice.service},
           {"chosen_item", choice.item}, {"replace", choice.replace},
@@ -71,9 +78,10 @@ Task<Result<std::vector<RestoreProgress>>> find_open_restores(BackupClient& clie
   co_return found;
 }
 
-Task<Status> end_restore(BackupClient& client, std::string id, RestoreEnd end) {
+Task<Status> end_restore(BackupClient& client, std::string id, RestoreEnd end, std::string attempt) {
   CO_TRY(BackupMessage opened,
-         co_await client.call({{"do", "end"}, {"restore", id}, {"abandons", end == RestoreEnd::abandoned}}));
+         co_await client.call(
+             {{"do", "end"}, {"restore", id}, {"attempt", attempt}, {"abandons", end == RestoreEnd::abandoned}}));
   opened.head["do"] = "write";
   opened.head["last"] = true;
   while (true) {
@@ -147,7 +155,7 @@ Task<Status> BackupRestore::run(RestoreRows restore_rows) {
   bar_.clear();
   if (!is_recorded_) co_return Status();
   CO_TRY_STATUS(co_await note_service(""));
-  co_return co_await end_restore(client_, progress_.id(), RestoreEnd::completed);
+  co_return co_await end_restore(client_, progress_.id(), RestoreEnd::completed, attempt_);
 }
 
 Task<Status> BackupRestore::check(std::vector<const Part*> parts, const RestoreRows& restore_rows) {
@@ -166,17 +174,32 @@ Task<Status> BackupRestore::begin() {
   progress_.taken_us = manifest_.taken_us;
   const std::string& path = folder_.path();
   progress_.folder = is_bucket_url(path) ? path : absolute_path(path).value_or(path);
-  CO_TRY(BackupMessage answer,
-         co_await client_.call({{"do", "begin"}, {"restore", progress_.id()}, {"progress", progress_.to_json()}}));
+  CO_TRY(BackupMessage answer, co_await client_.call({{"do", "begin"},
+                                                      {"restore", progress_.id()},
+                                                      {"progress", progress_.to_json()},
+                                                      {"scope", progress_.scope()}}));
   is_recorded_ = answer.head["recorded"] == true;
+  attempt_ = exact_text_member(answer.head, "attempt");
+  co_return Status();
+}
+
+Task<Status> BackupRestore::keep_claim() {
+  while (!attempt_.empty() && core_.executor().now() >= lease_end_) {
+    const Instant asked_at = core_.executor().now();
+    CO_TRY(const BackupMessage answer,
+           co_await client_.call({{"do", "claimed"}, {"restore", progress_.id()}, {"attempt", attempt_}}));
+    if (const std::string lost = text_member(answer.head, "lost"); !lost.empty())
+      co_return fail(ErrorCode::invalid_argument, "{}", lost);
+    lease_end_ = std::max(lease_end_, asked_at + restore_claim_lease);
+  }
   co_return Status();
 }
 
 /// Records the services that are finished, and the one that begins.
 Task<Status> BackupRestore::note_service(std::string service) {
   if (std::exchange(progress_.service, service) != service) progress_.finished_parts = 0;
-  CO_TRY_STATUS(
-      co_await client_.call({{"do", "advance"}, {"restore", progress_.id()}, {"progress", progress_.to_json()}}));
+  CO_TRY_STATUS(co_await client_.call(
+      {{"do", "advance"}, {"restore", progress_.id()}, {"attempt", attempt_}, {"progress", progress_.to_json()}}));
   co_return Status();
 }
 
@@ -228,7 +251,8 @@ Task<Status> BackupRestore::send_part(Transfer transfer) {
                                   {"renamed", !choice_.new_item.empty()},
                                   {"backup", manifest_.number},
                                   {"item", choice_.new_item.empty() ? choice_.item : choice_.new_item},
-                                  {"restore", is_recorded_ ? progress_.id() : ""}}));
+                                  {"restore", is_recorded_ ? progress_.id() : ""},
+                                  {"attempt", attempt_}}));
     transfer.request = std::move(opened.head);
     transfer.request["do"] = "write";
   }

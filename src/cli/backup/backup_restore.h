@@ -28,13 +28,15 @@ struct RestoreProgress {
 
   /// The same for each command that restores the same choice of the same backup.
   std::string id() const;
+  /// What it writes, as OpenRestores::Claim has it.
+  std::string scope() const;
   boost::json::object to_json() const;
 };
 
 /// Errors: those of BackupClient::connect.
 Task<Result<std::vector<RestoreProgress>>> find_open_restores(BackupClient& client);
 /// Wakes what rests, and has the cluster forget the restore. Errors: those of BackupClient::call.
-Task<Status> end_restore(BackupClient& client, std::string id, RestoreEnd end);
+Task<Status> end_restore(BackupClient& client, std::string id, RestoreEnd end, std::string attempt = {});
 
 class BackupRestore {
  public:
@@ -48,6 +50,9 @@ class BackupRestore {
 
   /// To the end or to the first error.
   Task<Status> run(RestoreRows restore_rows);
+  /// Before each write of RestoreRows. Errors: invalid_argument if another command has taken the restore's data over;
+  /// those of BackupClient::call.
+  Task<Status> keep_claim();
   /// Whether the cluster may have changed.
   bool has_begun() const { return has_begun_; }
   /// Whether the cluster has a record of it, so that it can be resumed.
@@ -90,6 +95,8 @@ class BackupRestore {
   const bool resumes_ = progress_.taken_us != 0;
   const std::string interrupted_service_ = progress_.service;
   BackupManifest manifest_;
+  std::string attempt_;                           // empty while it has no claim
+  Instant lease_end_;                             // of the claim
   uint64_t chosen_bytes_ = 0, passed_bytes_ = 0;  // of the chosen parts; of those that this pass is done with
   bool has_chosen_item_ = false, has_begun_ = false, is_recorded_ = false;
   std::vector<std::string> restored_, notes_;

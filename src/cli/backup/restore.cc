@@ -223,7 +223,7 @@ Status restore_backup(RestoreArguments given) {
       CO_TRY(nodes.emplace_back(), open_backup_part(folder, *part));
     }
     if (checks) co_return co_await tables.check(std::move(nodes));
-    co_return co_await tables.run(std::move(nodes));
+    co_return co_await tables.run(std::move(nodes), [&] { return restore.keep_claim(); });
   };
   bool interrupted = false;
   core.on_signals({SIGINT, SIGTERM}, [&](int) { interrupted = true; });

@@ -46,7 +46,8 @@ void RestoreRun::note(const std::string& words) {
   (void)write_descriptor(2, words + "\n");
 }
 
-Task<Status> RestoreRun::run(std::vector<std::unique_ptr<SavedNode>> parts) {
+Task<Status> RestoreRun::run(std::vector<std::unique_ptr<SavedNode>> parts, std::function<Task<Status>()> may_write) {
+  may_write_ = std::move(may_write);
   folders_ = std::move(parts);
   is_backup_ = true;
   const Status restored = co_await run();
@@ -77,6 +78,7 @@ Task<Status> RestoreRun::run() {
   CO_TRY_STATUS(choose_tables());
   doing_ = "looking at the cluster";
   CO_TRY_STATUS(co_await target_.read(*nodes_));
+  CO_TRY_STATUS(co_await may_write_());
   CO_TRY_STATUS(co_await make_missing());
   begun_ = latest_answer_ = core_.executor().now();
   if (options_.schema_only) co_return Status{};
@@ -389,7 +391,10 @@ Task<void> RestoreRun::deliver(Bytes bundle, [[maybe_unused]] Semaphore::Permit 
                                          to_string(options_.consistency), target_.applied);
   Backoff pauses(backoff_least, backoff_most);
   for (size_t tried = 0; !failure_; ++tried) {
-    const auto done = co_await nodes_->post((first + tried) % nodes_->size(), target, bundle, write_limit);
+    const Status allowed = co_await may_write_();
+    const Result<Bytes> done =
+        allowed ? co_await nodes_->post((first + tried) % nodes_->size(), target, bundle, write_limit)
+                : fail(allowed.error());
     if (done) {
       latest_answer_ = core_.executor().now();
       bytes_ += bundle.size();

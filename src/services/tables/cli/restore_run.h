@@ -39,8 +39,9 @@ class RestoreRun {
   /// To the end or to the first error. Written rows stay then, and running it again is safe.
   Task<Status> run();
   /// The same with the parts of a backup in the place of the folders. It also creates keyspaces without tables, and
-  /// gives no keyspace more replicas than the cluster has nodes.
-  Task<Status> run(std::vector<std::unique_ptr<SavedNode>> parts);
+  /// gives no keyspace more replicas than the cluster has nodes. Each write waits for `may_write`, and shares its
+  /// error.
+  Task<Status> run(std::vector<std::unique_ptr<SavedNode>> parts, std::function<Task<Status>()> may_write);
   /// Before run(): fails as that would if a keyspace or type cannot be created, and changes nothing.
   Task<Status> check(std::vector<std::unique_ptr<SavedNode>> parts);
   uint64_t rows() const { return rows_; }
@@ -84,6 +85,7 @@ class RestoreRun {
   std::unique_ptr<BackupNodes> nodes_;
   std::vector<std::unique_ptr<SavedNode>> folders_;
   bool is_backup_ = false;
+  std::function<Task<Status>()> may_write_ = [] { return finished(Status()); };
   std::vector<std::string> notes_;
   std::vector<TableName> tables_;
   TargetSchema target_;
