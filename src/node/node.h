@@ -131,6 +131,8 @@ class Node {
   /// no_space, closed where the node fails meanwhile, and invalid_argument where its log is lost and no other node
   /// has one. After an error only destroy it.
   Task<Status> start();
+  /// Before stop(), where there is time for it: see UserPrograms::prepare_stop().
+  Task<void> prepare_stop(Instant deadline);
   /// Ends cleanly: what is written becomes durable and the next start is quick.
   Task<void> stop();
   /// Completes when the node has failed and may be made anew, with the reason; never for one that goes on. A node whose

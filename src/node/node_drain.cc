@@ -142,6 +142,17 @@ Task<void> Node::Parts::drain(Node& node) {
   log.info("is drained: it may be stopped");
 }
 
+Task<void> Node::prepare_stop(Instant deadline) {
+  Parts& parts = *parts_;
+  const NodeState now = parts.state();
+  // Its groups take no writes, or its services have stopped.
+  if (now == NodeState::starting || now == NodeState::failed || now == NodeState::left) co_return;
+  TaskGroup preparing(parts.ports.executor);
+  for (auto& [name, service] : parts.services)
+    if (auto* programs = dynamic_cast<UserPrograms*>(service.get())) preparing.spawn(programs->prepare_stop(deadline));
+  co_await preparing.join();
+}
+
 Status Node::begin_drain(bool force) {
   Parts& parts = *parts_;
   if (parts.drain_phase != DrainPhase::none) {

@@ -14,7 +14,7 @@
 namespace asterism {
 
 constexpr Duration usual_start = 10s, start_limit = 60s;
-constexpr Duration stop_limit = 10s, ending_limit = 10s, supervisor_limit = 5s;
+constexpr Duration stop_limit = prepare_stop_limit + 3s, ending_limit = 10s, supervisor_limit = 5s;
 
 std::string launch_report(const Status& status) {
   if (status) return JsonLine().boolean("ready", true).str();

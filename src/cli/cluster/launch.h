@@ -40,6 +40,9 @@ Status await_killed(RealCore& core, const NodeConfig& config);
 /// `up` has turned off on all nodes are turned off in `config`. For root, systemd starts the package's node.
 Result<ProcessName> launch_and_wait(NodeConfig& config);
 
+/// After SIGTERM a node takes at most so long for Node::prepare_stop(), and about a second for the rest.
+inline constexpr Duration prepare_stop_limit = 7s;
+
 /// Ends the process of a node, where it runs: politely at first. It has ended, or was killed, afterwards.
 Status stop_process(const NodeConfig& config);
 

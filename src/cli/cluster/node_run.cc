@@ -145,11 +145,12 @@ Task<Result<bool>> stop_node(ServingNode& node) {
 }
 
 Task<void> stop(NodeProcess& process) {
-  const Instant begun = process.core.clock().now();
+  const Instant prepared_by = process.core.clock().now() + prepare_stop_limit;
   if (process.further) process.further->begin_stop();
+  if (process.node) co_await process.node->prepare_stop(prepared_by);
   if (process.node && !co_await with_timeout(clean_stop_limit, stop_node(*process.node)))
     process.log().warning("did not stop within {} s", std::chrono::duration<double>(clean_stop_limit).count());
-  if (process.further) co_await process.further->await_ends(begun + further_stop_limit);
+  if (process.further) co_await process.further->await_ends(prepared_by + further_stop_limit);
   process.core.stop();
 }
 

@@ -135,6 +135,11 @@ class RestartingNode final : public ServingNode {
     tasks_.spawn(restart_after_failures());
     co_return Status{};
   }
+  Task<void> prepare_stop(Instant deadline) override {
+    // The node must not be replaced meanwhile.
+    tasks_.cancel();
+    if (node_) co_await node_->prepare_stop(deadline);
+  }
   Task<void> stop() override {
     tasks_.cancel();
     beside_.cancel();

@@ -16,6 +16,8 @@ class Node;
 class ServingNode {
  public:
   virtual ~ServingNode() = default;
+  /// See Node::prepare_stop().
+  virtual Task<void> prepare_stop(Instant deadline) = 0;
   /// Ends connections and makes everything durable. Bounded by the caller: it is destroyed after a second at most.
   virtual Task<void> stop() = 0;
   /// Reads the files of TLS again, and logs the outcome. Open connections stay.

@@ -18,7 +18,7 @@
 namespace asterism {
 
 /// How long nodes get to end by themselves.
-static constexpr Duration term_limit = 1500ms;
+static constexpr Duration term_limit = prepare_stop_limit + 1500ms;
 static constexpr Duration isolate_limit = 2s, slow_start = 10s;
 /// A change of members that was not refused by then has begun.
 static constexpr Duration begin_limit = 1500ms;

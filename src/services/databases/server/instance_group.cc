@@ -59,6 +59,11 @@ std::vector<NodeId> InstanceGroup::replicas() const {
   return info != nullptr ? info->replicas : std::vector<NodeId>();
 }
 
+bool InstanceGroup::has_majority() const {
+  const std::vector<NodeId> all = replicas();
+  return 2 * std::ranges::count_if(all, [this](NodeId node) { return member_.liveness.up(node); }) > std::ssize(all);
+}
+
 Task<Result<Instance>> InstanceGroup::propose(uint64_t epoch, Command command, Duration limit) {
   command.set_epoch(epoch);
   const Instant deadline = member_.ports.executor.now() + limit;
@@ -70,6 +75,13 @@ Task<Result<Bytes>> InstanceGroup::ask(proto::Question question, Duration limit)
   const Instant deadline = member_.ports.executor.now() + limit;
   CO_TRY(std::optional<Bytes> answer, co_await groups_.query(number, question.SerializeAsString(), deadline));
   co_return std::move(answer).value_or("");
+}
+
+Task<Result<Instance>> InstanceGroup::vacate(uint64_t epoch, NodeId successor) {
+  constexpr Duration vacate_limit = 4s;
+  Command command;
+  command.set_vacate(successor.value);
+  return propose(epoch, command, vacate_limit);
 }
 
 Task<Result<Instance>> InstanceGroup::fetch(Duration limit) {

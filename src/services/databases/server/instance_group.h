@@ -10,7 +10,7 @@ namespace asterism::databases {
 namespace method {
 inline constexpr RpcMethod group = 1200, report = 1201, query = 1202, open_session = 1203, cancel = 1204,
                            tunnel_data = 1205, tunnel_close = 1206, tunnel_list = 1207, do_step = 1208, rebuild = 1209,
-                           check_base = 1210;
+                           check_base = 1210, step_down = 1211, save_commits = 1212;
 }  // namespace method
 
 template <class Message>
@@ -30,9 +30,13 @@ class InstanceGroup {
   ShardId id() const { return groups_.id(number); }
   bool is_leader() const { return groups_.is_leader(number); }
   std::vector<NodeId> replicas() const;
+  /// Whether most replicas are on nodes that are up.
+  bool has_majority() const;
 
   /// Errors: those of apply_command() and of GroupSet.
   Task<Result<Instance>> propose(uint64_t epoch, Command command, Duration limit);
+  /// Deposes the primary of that epoch at once. `successor`: 0 for any standby.
+  Task<Result<Instance>> vacate(uint64_t epoch, NodeId successor);
   // Linearizable reads.
   Task<Result<Instance>> fetch(Duration limit);
   Task<Result<Bytes>> ask(proto::Question question, Duration limit);

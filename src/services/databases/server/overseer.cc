@@ -1,5 +1,7 @@
 #include "services/databases/server/overseer.h"
 
+#include "engine/runtime/timeout.h"
+
 namespace asterism::databases {
 
 static constexpr Duration watch_pause = 500ms, report_limit = 1s, primary_silence_max = 2s;
@@ -10,12 +12,6 @@ static std::optional<proto::Report> parse_report(const Result<Bytes>& answer) {
   proto::Report report;
   if (!answer || !report.ParseFromString(*answer)) return std::nullopt;
   return report;
-}
-
-static Task<Result<Instance>> depose(InstanceGroup& group, uint64_t epoch, NodeId successor) {
-  Command command;
-  command.set_vacate(successor.value);
-  return group.propose(epoch, command, oversight_limit);
 }
 
 std::string Survey::trouble_of_all_but(NodeId left_out) const {
@@ -70,7 +66,7 @@ Task<void> Overseer::watch_primary(InstanceGroup& group) {
     silence = silence_before + watch_pause + std::min(report_limit, context_.executor.now() - asked_at);
     if (!report && silence < primary_silence_max) continue;
     silence = 0s;
-    if (co_await depose(group, epoch, {}))
+    if (co_await group.vacate(epoch, {}))
       context_.log.warning("{} is no longer the primary: {}", context_.member.cluster.name_of(primary),
                            report ? "its server has ended" : "it does not answer");
   }
@@ -135,13 +131,13 @@ Task<Result<NodeId>> Overseer::switch_over(InstanceGroup& group, NodeId target) 
   if (!successor)
     co_return fail(ErrorCode::invalid_argument, "{} has no standby that has caught up: see asterism db status",
                    target ? context_.member.cluster.name_of(target) : "the cluster");
-  co_return co_await replace_primary(group, found.instance.epoch(), successor);
+  co_return co_await replace_primary(group, found.instance, successor);
 }
 
 Task<Result<NodeId>> Overseer::restart(InstanceGroup& group) {
   CO_TRY(const Survey found, co_await survey(group, oversight_limit));
   if (found.servers.empty()) co_return fail(ErrorCode::not_found, "the instance does not run");
-  if (found.servers.size() == 1) co_return co_await replace_primary(group, found.instance.epoch(), {});
+  if (found.servers.size() == 1) co_return co_await replace_primary(group, found.instance, {});
   // The standbys may still be starting with the new settings.
   while (true) {
     Result<NodeId> primary = co_await switch_over(group, {});
@@ -153,8 +149,29 @@ Task<Result<NodeId>> Overseer::restart(InstanceGroup& group) {
   }
 }
 
-Task<Result<NodeId>> Overseer::replace_primary(InstanceGroup& group, uint64_t epoch, NodeId successor) {
-  CO_TRY_STATUS(co_await depose(group, epoch, successor));
+/// The primary steps down by itself if it can, since only it knows which commits it has acknowledged.
+Task<Status> Overseer::end_primary(InstanceGroup& group, const Instance& instance, NodeId successor) {
+  const NodeId primary{instance.primary()};
+  const auto is_up = [&] { return primary && context_.member.liveness.up(primary); };
+  if (is_up()) {
+    proto::StepDown request;
+    request.set_instance(group.number);
+    request.set_epoch(instance.epoch());
+    request.set_successor(successor.value);
+    const Instant deadline = context_.executor.now() + save_commits_limit;
+    Task<Result<Bytes>> asking =
+        context_.member.rpc.call(primary, method::step_down, request.SerializeAsString(), deadline);
+    const Result<Bytes> answer = co_await with_timeout_unless(watch_pause, is_up, deadline, std::move(asking));
+    if (answer) co_return Status();
+    // Otherwise its server does not serve, or the node is down or of an earlier release.
+    if (answer.error().code == ErrorCode::timeout && is_up()) co_return fail(answer.error());
+  }
+  CO_TRY_STATUS(co_await group.vacate(instance.epoch(), successor));
+  co_return Status();
+}
+
+Task<Result<NodeId>> Overseer::replace_primary(InstanceGroup& group, Instance instance, NodeId successor) {
+  CO_TRY_STATUS(co_await end_primary(group, instance, successor));
   while (true) {
     co_await sleep_for(switch_poll);
     CO_TRY(const Instance latest, co_await group.fetch(oversight_limit));

@@ -20,6 +20,9 @@ struct Survey {
   }
 };
 
+/// For so long a planned step waits until the group has the primary's asynchronous commits.
+inline constexpr Duration save_commits_limit = 50s;
+
 class Overseer {
  public:
   /// It watches the primaries of the groups that this node leads, also if the service is off here.
@@ -34,7 +37,7 @@ class Overseer {
   /// Whether the node's server may be built anew; without a node, the primary. Errors: invalid_argument if it alone
   /// has pages that the base backup lacks.
   Task<Status> check_dispensable(InstanceGroup& group, NodeId node);
-  // These yield the new primary once it serves, and have no time limit of their own.
+  // These lose no acknowledged commit. They yield the new primary once it serves, and wait for that without a limit.
   /// Without a target it takes the standby with the least lag. Errors: invalid_argument if no such standby is ready.
   Task<Result<NodeId>> switch_over(InstanceGroup& group, NodeId target);
   /// A switchover as soon as a standby is ready, or where there is only one replica, a new start of its server.
@@ -43,7 +46,8 @@ class Overseer {
  private:
   Task<void> watch_primary(InstanceGroup& group);
   Task<std::optional<proto::Report>> report_of(NodeId node, uint32_t number);
-  Task<Result<NodeId>> replace_primary(InstanceGroup& group, uint64_t epoch, NodeId successor);
+  Task<Status> end_primary(InstanceGroup& group, const Instance& instance, NodeId successor);
+  Task<Result<NodeId>> replace_primary(InstanceGroup& group, Instance instance, NodeId successor);
 
   const ServiceContext& context_;
   Groups& groups_;

@@ -6,7 +6,7 @@
 
 namespace asterism::databases {
 
-static constexpr Duration start_poll = 20ms;
+static constexpr Duration start_poll = 20ms, majority_look_pause = 100ms;
 /// The columns of IDENTIFY_SYSTEM.
 static constexpr size_t system_id_column = 0, flushed_column = 2, identity_columns = 3;
 
@@ -85,6 +85,38 @@ Task<Status> Primary::admit_answers() {
   const Gate::Ticket ticket = gate_.latest();
   if (gate_.admits(ticket)) co_return Status();
   co_return co_await server_.until([&] { return gate_.admits(ticket); });
+}
+
+Primary::Hold::~Hold() {
+  primary_.gate_.release();
+  primary_.server_.group.changed.wake_all();
+}
+
+Task<Status> Primary::save_commits(Instant deadline) {
+  const auto has_majority = [this] { return server_.group.has_majority(); };
+  const Status saved = co_await with_timeout_unless(majority_look_pause, has_majority, deadline, save_new_commits());
+  if (!saved)
+    server_.context.log.warning("PostgreSQL's latest commits with synchronous_commit = off may be lost: {}",
+                                has_majority() ? saved.error().message : "the instance has no majority");
+  co_return saved;
+}
+
+/// Nodes that stop together all ask. The later ones must need no commit, since the first may be gone by then.
+Task<Status> Primary::save_new_commits() {
+  const Semaphore::Permit turn = co_await saving_.acquire();
+  const uint64_t tickets = tickets_;
+  if (tickets == saved_tickets_) co_return Status();
+  CO_TRY_STATUS(co_await with_timeout(server_.patience(), flush_wal()));
+  CO_TRY_STATUS(co_await await_group());
+  saved_tickets_ = tickets;
+  co_return Status();
+}
+
+/// The server sends only WAL that it has flushed. A commit that waits for its flush also flushes all earlier ones.
+Task<Status> Primary::flush_wal() {
+  CO_TRY(const auto link, co_await server_.log_in(Postmaster::Use::sql));
+  CO_TRY_STATUS(co_await link->query("SET synchronous_commit = local; SELECT pg_logical_emit_message(true, '', '')"));
+  co_return Status();
 }
 
 Task<Status> Primary::keep_lease() {

@@ -17,7 +17,25 @@ class Primary {
   Task<Status> admit_answers();
   const std::string& trouble() const { return bases_.trouble(); }
 
+  /// While one exists, admit_answers() waits, so that no client is told of a further commit.
+  class Hold {
+   public:
+    explicit Hold(Primary& primary) : primary_(primary) { primary.gate_.hold(); }
+    Hold(const Hold&) = delete;
+    ~Hold();
+
+   private:
+    Primary& primary_;
+  };
+  /// The same until the run ends.
+  void hold_for_good() { gate_.hold(); }
+  /// Completes when the group has all commits that were acknowledged before the call, also the asynchronous ones. It
+  /// fails at the deadline, or when the group has no majority, and logs that.
+  Task<Status> save_commits(Instant deadline);
+
  private:
+  Task<Status> save_new_commits();
+  Task<Status> flush_wal();
   Task<Result<uint64_t>> begin_data(Link& link);
   Task<Result<uint64_t>> flushed_position();
   Task<Result<uint64_t>> await_group();
@@ -26,7 +44,9 @@ class Primary {
 
   Postmaster& server_;
   Gate gate_;
-  uint64_t tickets_ = 0;  // taken so far
+  uint64_t tickets_ = 0;        // taken so far
+  uint64_t saved_tickets_ = 0;  // the group has the commits that their answers tell of
+  Semaphore saving_{1};
   WalReceiver wal_{server_, gate_};
   BaseKeeper bases_;
 };

@@ -25,8 +25,31 @@ void ServerKeeper::stop() {
   end_run();
 }
 
-void ServerKeeper::rebuild() {
-  if (run_) run_->server.end({ErrorCode::wrong_epoch, "an operator has it built anew"});
+Task<void> ServerKeeper::rebuild(Instant deadline) {
+  const std::shared_ptr<ServerRun> run = run_;
+  if (!run) co_return;
+  std::optional<Primary::Hold> hold;
+  if (run->role == Report::PRIMARY) {
+    hold.emplace(run->primary);
+    // A rebuild is the way out for a server that does not work.
+    (void)co_await run->primary.save_commits(deadline);
+  }
+  run->primary.hold_for_good();
+  run->server.end({ErrorCode::wrong_epoch, "an operator has it built anew"});
+}
+
+Task<Status> ServerKeeper::step_down(uint64_t epoch, NodeId successor, Instant deadline) {
+  CO_TRY(const std::shared_ptr<ServerRun> run, serving_as(Report::PRIMARY));
+  if (run->epoch != epoch) co_return fail(ErrorCode::unavailable, "the primary has changed");
+  const Primary::Hold hold(run->primary);
+  // Any other failure is the server's, for which the switchover may be the remedy.
+  const bool is_saved = (co_await run->primary.save_commits(deadline)).has_value();
+  if (!is_saved && context_.executor.now() >= deadline)
+    co_return fail(ErrorCode::timeout, "the primary is still storing its commits");
+  CO_TRY_STATUS(co_await group_.vacate(epoch, successor));
+  // Its lease would let it acknowledge asynchronous commits for another second.
+  run->primary.hold_for_good();
+  co_return Status();
 }
 
 void ServerKeeper::end_run() {

@@ -39,8 +39,11 @@ class ServerKeeper {
 
   void start();
   void stop();
-  /// Ends the server, and builds another from the base backup.
-  void rebuild();
+  /// Ends the server, and builds another from the base backup. A primary first tries to save its commits.
+  Task<void> rebuild(Instant deadline);
+  /// The primary saves its commits, and declares a vacancy. Errors: unavailable if this node is not the primary of that
+  /// epoch; timeout; those of InstanceGroup::propose().
+  Task<Status> step_down(uint64_t epoch, NodeId successor, Instant deadline);
   /// The node is about to stop.
   void claim_no_more() { may_claim_ = false; }
 

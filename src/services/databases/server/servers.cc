@@ -14,10 +14,9 @@ Servers::Servers(const ServiceContext& context, Groups& groups) {
   context.member.rpc.handle(method::report, [this](RpcRequest call) {
     return finished<Result<Bytes>>(keeper_of(call).report().SerializeAsString());
   });
-  context.member.rpc.handle(method::rebuild, [this](RpcRequest call) {
-    keeper_of(call).rebuild();
-    return finished<Result<Bytes>>(Bytes());
-  });
+  context.member.rpc.handle(method::rebuild, [this](RpcRequest call) { return rebuild(std::move(call)); });
+  context.member.rpc.handle(method::step_down, [this](RpcRequest call) { return step_down(std::move(call)); });
+  context.member.rpc.handle(method::save_commits, [this](RpcRequest call) { return save_commits(std::move(call)); });
   context.member.rpc.handle(method::check_base, [this](RpcRequest call) { return finished(check_base(call.payload)); });
   context.member.rpc.handle(method::query, [this](RpcRequest call) -> Task<Result<Bytes>> {
     co_return co_await with_deadline(call.deadline, run_query(std::move(call.payload)));
@@ -33,6 +32,25 @@ Result<Bytes> Servers::check_base(BytesView request) {
   TRY(const proto::BaseCheck check, parse_message<proto::BaseCheck>(request));
   TRY(const auto run, serving_as(check.instance(), Report::STANDBY));
   return run->witness.on_upload(check).SerializeAsString();
+}
+
+Task<Result<Bytes>> Servers::rebuild(RpcRequest call) {
+  constexpr Duration answer_travel = 1s;
+  co_await keeper_of(call).rebuild(call.deadline - answer_travel);
+  co_return Bytes();
+}
+
+Task<Result<Bytes>> Servers::step_down(RpcRequest call) {
+  CO_TRY(const proto::StepDown request, parse_message<proto::StepDown>(call.payload));
+  ServerKeeper& keeper = keepers_[request.instance() % instances_max];
+  CO_TRY_STATUS(co_await keeper.step_down(request.epoch(), NodeId{request.successor()}, call.deadline));
+  co_return Bytes();
+}
+
+Task<Result<Bytes>> Servers::save_commits(RpcRequest call) {
+  CO_TRY(const auto run, keeper_of(call).serving_as(Report::PRIMARY));
+  CO_TRY_STATUS(co_await run->primary.save_commits(call.deadline));
+  co_return Bytes();
 }
 
 Task<Result<Bytes>> Servers::run_query(Bytes request) {

@@ -21,6 +21,9 @@ class Servers {
     return keepers_[parse_unsigned(call.payload).value_or(0) % instances_max];
   }
   Result<Bytes> check_base(BytesView request);
+  Task<Result<Bytes>> rebuild(RpcRequest call);
+  Task<Result<Bytes>> step_down(RpcRequest call);
+  Task<Result<Bytes>> save_commits(RpcRequest call);
   Task<Result<Bytes>> run_query(Bytes request);
 
   std::deque<ServerKeeper> keepers_;

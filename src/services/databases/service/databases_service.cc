@@ -104,12 +104,18 @@ class DatabasesService final : public Service, public UserPrograms, public NodeD
 
   Task<void> hand_over(Instant deadline) override {
     for (ServerKeeper& keeper : servers_.all()) keeper.claim_no_more();
-    return give_up_primaries(deadline);
+    return give_up_primaries(deadline - context_.executor.now());
+  }
+
+  Task<void> prepare_stop(Instant deadline) override {
+    TaskGroup saving(context_.executor);
+    for (ServerKeeper& keeper : servers_.all()) saving.spawn(save_commits_of(keeper, deadline));
+    co_await saving.join();
   }
 
   /// Where no standby is ready, the node's departure is a failover.
   Task<bool> may_leave() override {
-    co_await give_up_primaries(context_.executor.now() + leave_limit);
+    co_await give_up_primaries(leave_limit);
     co_return true;
   }
 
@@ -161,14 +167,34 @@ class DatabasesService final : public Service, public UserPrograms, public NodeD
   std::map<std::string, std::string> scope_names() const override { return {{"databases/", "PostgreSQL's databases"}}; }
 
  private:
-  Task<void> give_up_primaries(Instant deadline) {
-    const auto switch_over = [&](InstanceGroup& group) -> Task<void> {
-      (void)co_await with_deadline(deadline, overseer_.switch_over(group, {}));
+  /// `patience` begins when the commits are saved.
+  Task<void> give_up_primaries(Duration patience) {
+    const auto switch_over = [&](std::shared_ptr<ServerRun> run) -> Task<void> {
+      const Primary::Hold hold(run->primary);
+      (void)co_await run->primary.save_commits(context_.executor.now() + save_commits_limit);
+      (void)co_await with_timeout(patience, overseer_.switch_over(run->server.group, {}));
     };
     TaskGroup switching(context_.executor);
     for (ServerKeeper& keeper : servers_.all())
       if (keeper.serving_as(Report::PRIMARY)) switching.spawn(switch_over(keeper.group()));
     co_await switching.join();
+  }
+
+  /// The primary may be stopping too, and needs this node's replica until it has saved its commits.
+  Task<void> save_commits_of(ServerKeeper& keeper, Instant deadline) {
+    constexpr Duration look_pause = 100ms;
+    if (const auto run = keeper.serving_as(Report::PRIMARY)) {
+      (*run)->primary.hold_for_good();
+      (void)co_await (*run)->primary.save_commits(deadline);
+      co_return;
+    }
+    Member& member = context_.member;
+    const NodeId primary{keeper.group().known().primary()};
+    const auto is_up = [&] { return primary && member.liveness.up(primary); };
+    if (!is_up()) co_return;
+    const std::string number = std::to_string(keeper.group().number);
+    (void)co_await with_timeout_unless(look_pause, is_up, deadline,
+                                       member.rpc.call(primary, method::save_commits, number, deadline));
   }
 
   /// Of the finished instances. It creates no group.

@@ -118,7 +118,8 @@ Task<Result<json::object>> serve_rebuild(RouteParts parts, JsonCall& call) {
   if (!found.servers.contains(node))
     co_return fail(ErrorCode::not_found, "{} has no server of the instance", call.text("node"));
   CO_TRY_STATUS(co_await parts.overseer.check_dispensable(*chosen.group, node));
-  const Instant deadline = parts.context.executor.now() + survey_limit;
+  const Instant deadline =
+      parts.context.executor.now() + (node.value == found.instance.primary() ? save_commits_limit : survey_limit);
   CO_TRY_STATUS(co_await member.rpc.call(node, method::rebuild, std::to_string(chosen.group->number), deadline));
   co_return json::object();
 }

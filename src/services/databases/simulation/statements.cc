@@ -97,6 +97,7 @@ constexpr std::pair<std::string_view, Answer (Statement::*)()> known_statements[
     {"IDENTIFY_SYSTEM", &Statement::identify_system},
     {"TIMELINE_HISTORY", &Statement::timeline_history},
     {"CREATE_REPLICATION_SLOT", &Statement::nothing},
+    {"pg_logical_emit_message", &Statement::nothing},
     {"SHOW server_version", &Statement::version},
     {"SELECT sum(pg_database_size", &Statement::size},
     {"string_agg(oid", &Statement::list_oids},

@@ -22,7 +22,11 @@ class Gate {
   /// Tickets arrive in the order in which they were taken.
   void arrive(Ticket ticket) { latest_ = ticket; }
   Ticket latest() const { return latest_; }
-  bool admits(Ticket ticket) const { return ticket.at < lease_end_ && ticket.early_commits <= settled_; }
+  bool admits(Ticket ticket) const { return holds_ == 0 && ticket.at < lease_end_ && ticket.early_commits <= settled_; }
+
+  /// Nothing is admitted until each hold() has had its release().
+  void hold() { ++holds_; }
+  void release() { --holds_; }
 
   /// True before the lease ends, so that steady readers never wait, and false while no answers arrive.
   bool wants_renewal() const { return latest_.at + lease / 2 > lease_end_; }
@@ -37,6 +41,7 @@ class Gate {
   Ticket latest_;
   Instant lease_end_;
   uint64_t settled_ = 0;
+  uint32_t holds_ = 0;
 };
 
 }  // namespace asterism::databases

@@ -17,6 +17,17 @@ TEST(Gate, AdmitsNothingThatWasReadAfterAnotherPrimaryCouldServe) {
   EXPECT_FALSE(gate.admits({.at = noon + Gate::takeover_wait * 5 / 6}));
 }
 
+TEST(Gate, AdmitsNothingUntilEachHoldIsReleased) {
+  Gate gate;
+  gate.renew(noon);
+  gate.hold();
+  gate.hold();
+  gate.release();
+  EXPECT_FALSE(gate.admits({.at = noon}));
+  gate.release();
+  EXPECT_TRUE(gate.admits({.at = noon}));
+}
+
 TEST(Gate, RenewsEarlyAndOnlyForAnswers) {
   Gate gate;
   gate.renew(noon);
