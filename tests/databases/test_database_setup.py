@@ -9,7 +9,7 @@ import tempfile
 import psycopg
 import pytest
 
-from cluster import OTHER_PORT_OFFSET, PORT_OFFSET, Cluster, command
+from cluster import OTHER_PORT_OFFSET, PORT_OFFSET, Cluster, command, wait_until
 from databases import REPLICA, connect, must, settled, sql
 from postgresql import PROGRAMS
 
@@ -116,6 +116,8 @@ def test_the_first_client_is_told_why_no_server_can_be_created(nodes):
         (folder / "initdb").write_text("#!/bin/sh\necho 'this user has no name' >&2; exit 1\n")
         (folder / "initdb").chmod(0o755)
         with Cluster(folder / "data", nodes=nodes, postgresql_programs=folder) as cluster:
+            up_log = folder / "data.up.log"
+            wait_until(lambda: "their program does not start: this user has no name" in up_log.read_text(), 10, "a warning of up")
             with pytest.raises(psycopg.OperationalError, match="does not start.*this user has no name"):
                 connect(cluster, connect_timeout=50)
             (folder / "initdb").unlink()

@@ -72,6 +72,7 @@ Status Supervisor::prepare() {
   TRY_STATUS(find_service_ports());
   for (Node& node : nodes_)
     if (!node.watch) TRY_STATUS(launch(node));
+  begin_trials();
   announce_ready();
   slow_start_timer_.arm(core_.clock().now() + slow_start, [this] { tell_of_slow_start(); });
   return watch_all();
@@ -123,6 +124,16 @@ Status Supervisor::find_service_ports() {
     }
   }
   return {};
+}
+
+/// A service starts its program at the first request, which is late to learn that it cannot.
+void Supervisor::begin_trials() {
+  const NodeConfig& node = nodes_.front().config;
+  for (const ServiceDescriptor& service : all_services()) {
+    if (service.needed_program == nullptr || node.is_off(service)) continue;
+    const NeededProgram program = service.needed_program(with_bundled_programs(node.settings));
+    if (!program.trial.empty()) trials_.try_emplace(service.name, core_, program, [this] { announce_ready(); });
+  }
 }
 
 Status Supervisor::watch_all() {
@@ -361,8 +372,13 @@ void Supervisor::tell_of_slow_start() const {
 void Supervisor::announce_ready() {
   if (announced_ || stopping_) return;
   if (!std::ranges::all_of(nodes_, [](const Node& node) { return node.left || node.state == State::up; })) return;
+  if (!std::ranges::all_of(std::views::values(trials_), &ProgramTrial::has_ended)) return;
   announced_ = true;
   print_banner();
+  for (const auto& [service, trial] : trials_)
+    if (!trial.failure().empty())
+      print_error(fmt::format("{} cannot be served, since their program does not start: {}", service,
+                              printable(trial.failure())));
   if (!background_) return;
   if (const Status entered = background_->enter(data_ + "/up.log"); !entered) fail_start(entered.error());
 }

@@ -5,6 +5,7 @@
 #include <optional>
 
 #include "cli/cluster/launch.h"
+#include "cli/cluster/program_trial.h"
 #include "engine/runtime/real/background.h"
 #include "engine/runtime/real/core.h"
 #include "engine/runtime/real/files.h"
@@ -69,6 +70,7 @@ class Supervisor {
   /// Learns of nodes that joined.
   void look_at_folders();
   Status find_service_ports();
+  void begin_trials();
   void turn_off_taken(NodeConfig& config) const;
   Status watch_all();
   void announce_ready();
@@ -102,6 +104,7 @@ class Supervisor {
   bool announced_ = false, stopping_ = false;
   std::optional<Error> failure_;
   std::map<std::string_view, std::string> services_off_;  // why, by the name of a service or of an added port
+  std::map<std::string_view, ProgramTrial> trials_;       // by the name of a service
   std::optional<std::string> admin_password_;             // made up by this start
   bool adds_logins_ = false;                              // to a cluster that has run without
   TaskGroup tasks_{core_.executor()};

@@ -84,6 +84,8 @@ struct BackupDeclaration {
 struct NeededProgram {
   std::string path;
   std::string advice;  // if it is missing
+  /// Arguments of /bin/sh that end at once, and fail with the reason where the program could not start.
+  std::vector<std::string> trial{};
 };
 
 struct ServiceDescriptor {

@@ -58,6 +58,16 @@ export PGHOST=/proc/self/fd/9/server PGDATA=/proc/self/fd/9/server/data
 exec setpriv --reuid nobody --regid "$(id -g nobody)" --clear-groups --no-new-privs --pdeathsig KILL sh -ec "$2"
 )sh";
 
+/// Fails where no server of the program $1 could be created: a library or a file of its package is missing, or the user
+/// has no name or cannot be switched to. It writes nothing.
+inline constexpr const char* trial = R"sh(
+PATH=/usr/bin:/bin
+cd /
+set -- "${1%/*}/initdb" --show --pgdata /nonexistent
+[ "$(id -u)" != 0 ] || set -- setpriv --reuid nobody --regid "$(id -g nobody)" --clear-groups --no-new-privs "$@"
+exec "$@" >/dev/null
+)sh";
+
 /// All processes of a server inherit its lock, so this waits for the last one of an earlier server.
 inline constexpr const char* clear = R"sh(
 flock --verbose --wait 30 9

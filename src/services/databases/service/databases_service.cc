@@ -8,6 +8,7 @@
 #include "services/databases/defects.h"
 #include "services/databases/feed/database_feeds.h"
 #include "services/databases/proxy/gateway.h"
+#include "services/databases/server/scripts.h"
 #include "services/databases/service/instance_backup.h"
 #include "services/databases/service/routes.h"
 #include "services/databases/service/row_comparison.h"
@@ -253,7 +254,9 @@ ServiceDescriptor describe_databases() {
           .make = make_service<DatabasesService>,
           .needed_program =
               [](const ServiceSettings& settings) {
-                return NeededProgram{.path = server_path(settings), .advice = missing_server(settings)};
+                return NeededProgram{.path = server_path(settings),
+                                     .advice = missing_server(settings),
+                                     .trial = {"-ec", script::trial, "sh", server_path(settings)}};
               },
           .make_simulated_programs = model::make_programs,
           .make_workload = make_database_workload};
