@@ -40,6 +40,8 @@ quick_test(keys keys.redis 90 keys tests/keys/test_redis.py)
 quick_test(keys keys.zookeeper 120 keys tests/keys/test_zookeeper.py)
 quick_test(databases databases.clients 90 databases tests/databases/test_databases.py)
 quick_test(databases databases.faults 120 databases tests/databases/test_database_faults.py -m "not long")
+quick_test(databases databases.steps 150 databases tests/databases/test_planned_steps.py tests/databases/test_passwords.py
+           -m "not long")
 quick_test(databases databases.damage 120 databases tests/databases/test_damage.py -m "not long")
 quick_test(streams streams.views 120 streams tests/streams/test_views.py)
 quick_test(streams streams.faults 120 streams tests/streams/test_stream_faults.py -m "not long")
@@ -222,6 +224,7 @@ python_test(fault.large_requests 120 fault tests/fault/test_large_requests.py -m
 python_test(fault.stalls 300 fault -s tests/fault/test_stalls.py)
 # It fails on an election, which the load of other suites could cause.
 set_tests_properties(fault.stalls PROPERTIES RUN_SERIAL ON)
+python_test(fault.vanished 90 fault tests/fault/test_vanished_clients.py)
 python_test(fault.overload 90 fault tests/fault/test_overload.py)
 python_test(fault.rolling 120 fault tests/fault/test_rolling.py)
 python_test(fault.members 240 fault tests/fault/test_members.py)

@@ -45,6 +45,8 @@ class Authenticator {
   PasswordVerifier verifier_of(const std::string& name, ScramHash hash = ScramHash::sha256) const;
   /// Such a login has ended: says whether the user may log in, and records it.
   Status note_login(const std::string& name, const Address& from, Status outcome);
+  /// Counts and audits a login that a service has judged by a password of its own, and yields the outcome.
+  Status record(const std::string& name, const Address& from, Status outcome);
 
   /// For a new password, with a salt of its own. Errors: invalid_argument, overloaded.
   Task<Result<PasswordVerifier>> verifier(std::string password, ScramHash hash = ScramHash::sha256);
@@ -55,7 +57,6 @@ class Authenticator {
  private:
   Task<Status> run(std::move_only_function<Status()> work, std::function<bool()> client_gone = {});
   Task<Status> check(const std::string& name, std::string password, std::function<bool()> client_gone);
-  Status record(const std::string& name, const Address& from, Status outcome);
   void remember(Bytes proof);
 
   const AccessState& state_;

@@ -13,11 +13,17 @@ namespace {
 constexpr size_t start_packets_max = 3;
 constexpr size_t user_bytes_max = 128;
 constexpr std::string_view protocol_violation = "08P01", feature_not_supported = "0A000",
-                           invalid_authorization_specification = "28000", invalid_password = "28P01";
+                           invalid_authorization_specification = "28000", invalid_password = "28P01",
+                           cannot_connect_now = "57P03";
+/// A stored password of this kind is the prefix and the hexadecimal MD5 of the password and the role's name.
+constexpr std::string_view md5_prefix = "md5";
 
 class StartUp {
  public:
-  StartUp(const ServiceContext& context, std::unique_ptr<Stream> stream) : context_(context) { use(std::move(stream)); }
+  StartUp(const ServiceContext& context, std::unique_ptr<Stream> stream, FindPassword find_password)
+      : context_(context), find_password_(std::move(find_password)) {
+    use(std::move(stream));
+  }
 
   Task<Result<Greeting>> run() {
     const Status status = co_await greet();
@@ -144,12 +150,14 @@ class StartUp {
     is_owed_an_answer_ = false;
     CO_TRY(const Message message, co_await receive(false));
     is_owed_an_answer_ = true;
-    if (message.type != frontend::password) co_return fail(ErrorCode::invalid_argument, "expected SASL response");
+    if (message.type != frontend::password) co_return fail(ErrorCode::invalid_argument, "expected password response");
     co_return message.body;
   }
 
-  Task<Status> log_in() {
-    const std::string& user = greeting_.user;
+  /// What the client has shown: an error is the audit log's reason. Otherwise the last message of SCRAM, if any.
+  using Proof = Result<Bytes>;
+
+  Task<Result<Proof>> exchange_scram(PasswordVerifier verifier) {
     const std::string_view mechanism = mechanism_name(ScramHash::sha256);
     CO_TRY_STATUS(co_await send_step(Authentication::sasl, Bytes(mechanism) + Bytes(2, '\0')));
     CO_TRY(const BytesView first, co_await receive_response());
@@ -158,19 +166,49 @@ class StartUp {
     if (start.mechanism != mechanism || !exchange)
       co_return fail(ErrorCode::invalid_argument, "expected {} without channel binding", mechanism);
     const std::string nonce = fmt::format("{:016x}{:016x}", secret_number(context_), secret_number(context_));
-    const Bytes challenge = exchange->challenge(context_.logins->verifier_of(user), nonce);
-    CO_TRY_STATUS(co_await send_step(Authentication::sasl_continue, challenge));
+    CO_TRY_STATUS(co_await send_step(Authentication::sasl_continue, exchange->challenge(std::move(verifier), nonce)));
     CO_TRY(const BytesView last, co_await receive_response());
-    const Result<Bytes> proof = exchange->finish(last);
-    const Status outcome = proof ? Status() : Status(fail(proof.error()));
-    if (!context_.logins->note_login(user, greeting_.stream->remote_address(), outcome) || !proof)
-      co_return refuse(invalid_password, "password authentication failed for user \"{}\"", user);
-    greeting_.role.emplace(context_.access, user);
-    CO_TRY_STATUS(co_await send_step(Authentication::sasl_final, *proof));
+    co_return Result<Proof>(std::in_place, exchange->finish(last));
+  }
+
+  Task<Result<Proof>> exchange_md5(std::string stored) {
+    Bytes salt;
+    ByteWriter(salt).u32_be(static_cast<uint32_t>(secret_number(context_)));
+    CO_TRY_STATUS(co_await send_step(Authentication::md5, salt));
+    CO_TRY(const BytesView response, co_await receive_response());
+    const Bytes expected = Bytes(md5_prefix) + to_hex(md5(stored.substr(md5_prefix.size()) + salt)) + '\0';
+    if (equal_in_constant_time(response, expected)) co_return Result<Proof>(std::in_place);
+    co_return Result<Proof>(std::in_place, fail(ErrorCode::unauthorized, "the password is incorrect"));
+  }
+
+  Task<Result<Proof>> exchange_password(const std::string& stored) {
+    if (stored.empty()) return exchange_scram(context_.logins->verifier_of(greeting_.user));
+    if (stored.starts_with(md5_prefix)) return exchange_md5(stored);
+    // No password fits the verifier of a name that no user can have.
+    return exchange_scram(parse_verifier(stored).value_or(context_.logins->verifier_of("")));
+  }
+
+  Task<Status> log_in() {
+    const std::string& user = greeting_.user;
+    Result<OwnPassword> own;
+    if (find_password_) own = co_await find_password_(greeting_);
+    if (!own) co_return refuse(cannot_connect_now, "{}", own.error().message);
+    CO_TRY(const Proof proof, co_await exchange_password(own->stored));
+    Status outcome = proof ? Status() : Status(fail(proof.error()));
+    if (outcome && own->has_expired) outcome = fail(ErrorCode::unauthorized, "the password of {} has expired", user);
+    const Address from = greeting_.stream->remote_address();
+    const bool is_of_cluster = own->stored.empty();
+    outcome =
+        is_of_cluster ? context_.logins->note_login(user, from, outcome) : context_.logins->record(user, from, outcome);
+    if (!outcome) co_return refuse(invalid_password, "password authentication failed for user \"{}\"", user);
+    greeting_.own_password = own->stored;
+    if (is_of_cluster) greeting_.role.emplace(context_.access, user);
+    if (!proof->empty()) CO_TRY_STATUS(co_await send_step(Authentication::sasl_final, *proof));
     co_return Status();
   }
 
   const ServiceContext& context_;
+  const FindPassword find_password_;
   Greeting greeting_;
   std::string_view state_ = protocol_violation;  // the SQLSTATE of a failure
   bool has_tls_ = false, is_owed_an_answer_ = false;
@@ -178,8 +216,9 @@ class StartUp {
 
 }  // namespace
 
-Task<Result<Greeting>> greet_client(const ServiceContext& context, std::unique_ptr<Stream> stream) {
-  StartUp steps(context, std::move(stream));
+Task<Result<Greeting>> greet_client(const ServiceContext& context, std::unique_ptr<Stream> stream,
+                                    FindPassword find_password) {
+  StartUp steps(context, std::move(stream), std::move(find_password));
   co_return co_await steps.run();
 }
 

@@ -106,7 +106,7 @@ class MessageWriter : public ByteWriter {
 
 inline void append_message(Bytes& out, char type, BytesView body = {}) { MessageWriter(out, type).raw(body); }
 
-enum class Authentication : uint8_t { ok = 0, sasl = 10, sasl_continue = 11, sasl_final = 12 };
+enum class Authentication : uint8_t { ok = 0, md5 = 5, sasl = 10, sasl_continue = 11, sasl_final = 12 };
 void append_authentication(Bytes& out, Authentication step, BytesView data = {});
 
 Bytes encode_start(const StartPacket& packet);

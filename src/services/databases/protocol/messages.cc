@@ -48,6 +48,32 @@ Error decode_error(BytesView body) {
   return error;
 }
 
+std::string_view error_field(BytesView body, char kind) {
+  while (!body.empty())
+    if (const std::string_view field = take_field(body, '\0'); field.starts_with(kind)) return field.substr(1);
+  return {};
+}
+
+std::optional<Bytes> with_relation_hint(BytesView answers, size_t error_at,
+                                        const std::function<std::string(std::string_view)>& find_hint) {
+  constexpr std::string_view undefined_table = "42P01", before_name = "relation \"", after_name = "\" does not exist";
+  const std::optional<wire::Message> error =
+      wire::first_frame(answers.substr(error_at), 1, answers.size()).value_or(std::nullopt);
+  if (!error || error_field(error->body, 'C') != undefined_table || !error_field(error->body, 'H').empty())
+    return std::nullopt;
+  std::string_view name = error_field(error->body, 'M');
+  if (!name.starts_with(before_name)) return std::nullopt;
+  name.remove_prefix(before_name.size());
+  if (!name.ends_with(after_name)) return std::nullopt;
+  name.remove_suffix(after_name.size());
+  const std::string hint = find_hint(name);
+  if (hint.empty()) return std::nullopt;
+  const Bytes body = 'H' + hint + '\0' + Bytes(error->body);
+  return Bytes(answers.substr(0, error_at))
+      .append(encode_message(error->type, body))
+      .append(answers.substr(error_at + error->size));
+}
+
 Bytes encode_message(char type, BytesView body) {
   Bytes bytes;
   wire::append_message(bytes, type, body);
@@ -158,9 +184,11 @@ void EarlyCommits::scan(BytesView log) {
 
 AnswerCounter::Counts AnswerCounter::scan(BytesView answers) {
   constexpr size_t header_bytes = 1 + wire::length_bytes;
+  const size_t size = answers.size();
   Counts counts;
   while (answers.size() > body_left_) {
     answers.remove_prefix(std::exchange(body_left_, 0));
+    if (header_.empty() && answers[0] == wire::backend::error) counts.error_at = size - answers.size();
     const BytesView part = answers.substr(0, header_bytes - header_.size());
     header_ += part;
     answers.remove_prefix(part.size());

@@ -2,6 +2,7 @@
 // Decoders take any bytes, and their errors are invalid_argument.
 #pragma once
 
+#include <functional>
 #include <span>
 
 #include "front/postgres/wire.h"
@@ -19,6 +20,12 @@ Bytes encode_result(const TextRow& row);
 /// Of an ErrorResponse: not_found or already_exists if that is said of a database; otherwise unavailable if it ends the
 /// connection, else invalid_argument.
 Error decode_error(BytesView body);
+/// A field of an ErrorResponse or a NoticeResponse, by its letter; empty if it is missing.
+std::string_view error_field(BytesView body, char kind);
+/// `answers` has an ErrorResponse at `error_at`. If that is whole, says that a relation does not exist, has no hint,
+/// and `find_hint` has one for the relation's name: the answers with that hint.
+std::optional<Bytes> with_relation_hint(BytesView answers, size_t error_at,
+                                        const std::function<std::string(std::string_view)>& find_hint);
 Bytes encode_message(char type, BytesView body = {});
 /// With ' a literal of SQL, with " an identifier.
 std::string in_quotes(std::string_view text, char quote);
@@ -73,6 +80,7 @@ class AnswerCounter {
  public:
   struct Counts {
     uint64_t requests = 0, errors = 0;
+    std::optional<size_t> error_at{};  // of the last error that begins within these answers
   };
   Counts scan(BytesView answers);
 

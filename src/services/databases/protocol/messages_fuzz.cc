@@ -1,6 +1,7 @@
 // The decoders take any bytes.
 #include "engine/base/assert.h"
 #include "services/databases/protocol/messages.h"
+#include "services/databases/protocol/query_answer.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace asterism;
@@ -20,5 +21,13 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const uint64_t first = in_halves.scan(bytes.substr(0, size / 2)).requests;
   const uint64_t second = in_halves.scan(bytes.substr(size / 2)).requests;
   ASSERT(first + second == AnswerCounter().scan(bytes).requests);
+  if (const std::optional<size_t> error_at = AnswerCounter().scan(bytes).error_at)
+    (void)with_relation_hint(bytes, *error_at, [](std::string_view name) { return std::string(name); });
+
+  QueryAnswer answer(2);
+  for (BytesView rest = bytes; const auto message = wire::first_frame(rest, 1, size).value_or(std::nullopt);
+       rest.remove_prefix(message->size))
+    answer.add(*message);
+  (void)std::move(answer).take();
   return 0;
 }

@@ -31,6 +31,22 @@ TEST(Messages, AnswersAreCountedWhereverTheyAreCut) {
   }
 }
 
+TEST(Messages, AWholeErrorAboutARelationOfTheOtherPortGetsAHint) {
+  using namespace std::string_literals;
+  const auto error_about = [](const std::string& name, const Bytes& before = "") {
+    return encode_message('E', before + "SERROR\0C42P01\0Mrelation \""s + name + "\" does not exist\0\0"s);
+  };
+  const auto hinted = [](const Bytes& answers) {
+    const auto find_hint = [](std::string_view name) { return name == "visits" ? "elsewhere"s : ""s; };
+    return with_relation_hint(answers, AnswerCounter().scan(answers).error_at.value(), find_hint);
+  };
+  const Bytes result = encode_result({"E"}), ready = encode_message('Z', "I");
+  EXPECT_EQ(hinted(result + error_about("visits") + ready), result + error_about("visits", "Helsewhere\0"s) + ready);
+  EXPECT_EQ(hinted(error_about("orders")), std::nullopt);
+  EXPECT_EQ(hinted(error_about("visits", "Hits own\0"s)), std::nullopt);
+  EXPECT_EQ(hinted(error_about("visits").substr(0, 30)), std::nullopt);
+}
+
 TEST(Messages, PositionsBeyondFourGibibytesSurviveCommandsAndHistories) {
   const std::vector<uint64_t> switches{0x100028, 0x1A'000000F8};
   EXPECT_EQ(history_text(switches), "1\t0/100028\tfailover\n2\t1A/F8\tfailover\n");

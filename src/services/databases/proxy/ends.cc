@@ -35,15 +35,19 @@ Task<Status> ServerEnd::before_sending() {
   co_return co_await run_->primary.admit_answers();
 }
 
-Task<Status> ServerEnd::before_writing(BytesView) {
+Task<Status> ServerEnd::before_writing(BytesView&) {
   if (login_.wants_standby() && login_.has_max_lag_ms())
     CO_TRY_STATUS(co_await run_->standby.catch_up(login_.max_lag_ms() * 1ms));
+  if (!login_.wants_standby() && run_->passwords.is_behind()) co_await run_->passwords.catch_up();
   co_return check_session();
 }
 
 Status ServerEnd::check_session() const {
   if (login_.wants_standby() && run_->role != Report::STANDBY)
     return fail(ErrorCode::closed, "the standby was promoted");
+  if (!login_.sql_password().empty() &&
+      fingerprint_of_user(run_->server.context.access, login_.user()) != user_fingerprint_)
+    return fail(ErrorCode::closed, "the role's password has ended");
   const bool is_before_pause = login_.directory_epoch() < run_->paused_epoch && !login_.is_of_node();
   if (is_before_pause && login_.database() == run_->paused_database)
     return fail(ErrorCode::closed, "the database moves");

@@ -36,6 +36,8 @@ class ServerEnd final : public Tunnels::End {
 
   const std::shared_ptr<ServerRun> run_;
   const proto::Login login_;
+  const std::string user_fingerprint_ =
+      fingerprint_of_user(run_->server.context.access, login_.user());  // at the login
 };
 
 }  // namespace asterism::databases

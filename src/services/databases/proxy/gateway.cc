@@ -3,6 +3,7 @@
 #include "engine/runtime/timeout.h"
 #include "front/clients/stream_tasks.h"
 #include "services/databases/proxy/socket_pair.h"
+#include "services/databases/proxy/tcp_settings.h"
 #include "services/databases/server/scripts.h"
 #include "services/databases/settings.h"
 #include "services/databases/state/server_settings.h"
@@ -31,9 +32,9 @@ std::optional<std::string_view> setting_in(const wire::Greeting& greeting, std::
   return chosen;
 }
 
-Result<proto::Login> login_of(const wire::Greeting& greeting, bool is_for_replicas) {
+Result<proto::Login> login_of(const wire::Greeting& greeting, bool has_logins, bool is_for_replicas) {
   proto::Login login;
-  login.set_user(greeting.role ? greeting.user : common_name);
+  login.set_user(has_logins ? greeting.user : common_name);
   login.set_database(greeting.database);
   login.set_is_superuser(greeting.role && greeting.role->rights().superuser);
   if (std::max(login.user().size(), login.database().size()) > identifier_bytes_max)
@@ -89,24 +90,54 @@ Status Gateway::listen(const Address& address, bool is_for_replicas) {
   });
 }
 
-Task<void> Gateway::serve(std::unique_ptr<Stream> stream, bool is_for_replicas) {
-  auto greeting = co_await with_timeout(greeting_limit, wire::greet_client(context_, std::move(stream)));
+/// Without its stream. It refers to the greeting.
+Result<Gateway::Client> Gateway::client_of(const wire::Greeting& greeting, bool is_for_replicas) const {
+  Client client{{.stream = nullptr, .role = greeting.role, .deadline = context_.executor.now() + login_patience},
+                setting_in(greeting, instance_setting),
+                setting_in(greeting, "application_name") == "pg_isready"};
+  TRY(client.login, login_of(greeting, context_.logins != nullptr, is_for_replicas));
+  if (has_sql_passwords(context_)) client.login.set_sql_password(greeting.own_password);
+  for (const std::string_view name : tcp_setting_names)
+    if (const auto value = setting_in(greeting, name)) client.tcp_settings.emplace(name, *value);
+  return client;
+}
+
+/// A refusal that no retry would mend is left to the session, so that only a client that has logged in is told of it.
+Task<Result<wire::OwnPassword>> Gateway::find_password(const wire::Greeting& greeting, bool is_for_replicas) {
+  // A client that has not logged in must not create the first instance.
+  if (!has_sql_passwords(context_) || !groups_.is_used()) co_return wire::OwnPassword();
+  Result<Client> client = client_of(greeting, is_for_replicas);
+  if (!client) co_return wire::OwnPassword();
+  client->login.set_asks_for_password(true);
+  const Status asked = co_await relay(*client, is_for_replicas);
+  if (!asked && !is_final_refusal(asked.error())) co_return fail(asked.error());
+  co_return wire::OwnPassword{.stored = client->password.stored(), .has_expired = client->password.has_expired()};
+}
+
+Task<void> Gateway::serve(std::unique_ptr<Stream> accepted, bool is_for_replicas) {
+  bool has_asked_server = false;
+  const auto ask_server = [&](const wire::Greeting& greeting) {
+    has_asked_server = true;
+    return find_password(greeting, is_for_replicas);
+  };
+  // The wait for a primary does not count against the client.
+  const auto gets_more_time = [&] { return std::exchange(has_asked_server, false); };
+  auto greeting = co_await with_timeout_unless(greeting_limit, gets_more_time, Instant::never(),
+                                               wire::greet_client(context_, std::move(accepted), ask_server));
   if (!greeting) co_return;
   if (greeting->cancels) co_return co_await cancel(*greeting->cancels);
-  Client client{{.stream = std::move(greeting->stream),
-                 .role = greeting->role,
-                 .first = Bytes(greeting->input->rest()),
-                 .deadline = context_.executor.now() + login_patience},
-                setting_in(*greeting, instance_setting),
-                setting_in(*greeting, "application_name") == "pg_isready"};
-  const Result<proto::Login> login = login_of(*greeting, is_for_replicas);
-  client.login = login.value_or(proto::Login());
-  const Status served = login ? co_await relay(client, is_for_replicas) : fail(login.error());
+  const std::shared_ptr<Stream> stream = std::move(greeting->stream);
+  Result<Client> client = client_of(*greeting, is_for_replicas);
+  if (client) {
+    client->stream = stream;
+    client->first = greeting->input->rest();
+  }
+  const Status served = client ? co_await relay(*client, is_for_replicas) : fail(client.error());
   if (served) co_return;
   context_.traffic.count(std::nullopt, true);
   const std::string_view state = is_final_refusal(served.error()) ? connection_rejected : cannot_connect_now;
   (void)co_await with_timeout(wire::start_up_limit,
-                              write_all(*client.stream, wire::encode_fatal(state, served.error().message)));
+                              write_all(*stream, wire::encode_fatal(state, served.error().message)));
 }
 
 Task<Result<std::unique_ptr<Link>>> Gateway::log_in(OwnLogin own) {
@@ -118,14 +149,7 @@ Task<Result<std::unique_ptr<Link>>> Gateway::log_in(OwnLogin own) {
       "bytea_output=hex "
       "-c extra_float_digits=3 -c statement_timeout=0 -c idle_session_timeout=0 -c synchronous_commit=on "
       "-c default_transaction_isolation=read\\ committed -c client_min_messages=error";
-  if (server_programs(context_) == nullptr)
-    co_return fail(ErrorCode::invalid_argument, "{}", missing_server(context_.settings));
-  auto [ours, theirs] = socket_pair(context_.executor, own_unread_bytes_max);
-  Client client{
-      {.stream = std::move(theirs), .role = own.role, .deadline = context_.executor.now() + own_login_patience},
-      std::nullopt,
-      /*is_probe=*/true};
-  proto::Login& login = client.login;
+  proto::Login login;
   login.set_user(own.decodes ? node_user : own.role ? own.role->role() : common_name);
   login.set_database(own.database);
   login.set_is_superuser(own.decodes || (own.role && own.role->rights().superuser));
@@ -207,7 +231,8 @@ Task<Status> Gateway::relay_to_primary(Client& client, Groups::DirectoryView dir
   proto::Login& login = client.login;
   const bool is_common = login.database() == common_name;
   login.set_wants_standby(false);
-  const bool is_free = !client.role && !client.instance && !client.is_probe && login.instance() == main_number;
+  const bool is_free =
+      context_.logins == nullptr && !client.instance && !client.is_probe && login.instance() == main_number;
   login.set_creates_database(is_common || is_free);
   // SQL creates and renames databases without the directory, so another instance may have this one.
   login.set_needs_database(!is_common && !client.instance && directory->instances_size() > 0);

@@ -2,13 +2,23 @@
 
 #include "engine/runtime/timeout.h"
 #include "services/databases/defects.h"
+#include "services/databases/proxy/tcp_settings.h"
 #include "services/databases/state/server_settings.h"
 
 namespace asterism::databases {
 
-static constexpr Duration liveness_pause = 500ms, directory_check_limit = 5s;
+static constexpr Duration liveness_pause = 500ms, directory_check_limit = 5s, password_lag_limit = 1s;
 
 static Task<void> run_server_end(std::shared_ptr<ServerEnd> end) { co_await end->run({}); }
+
+/// The client's own settings outrank the instance's.
+static void apply_tcp_settings(Sessions::Client& client, const proto::LoginAnswer& answer) {
+  for (const proto::Setting& each : answer.tcp_settings()) client.tcp_settings.emplace(each.name(), each.value());
+  if (client.tcp_settings.empty()) return;
+  const TcpSettings settings = TcpSettings::parse(client.tcp_settings);
+  client.stream->keep_alive(settings.keep_alive);
+  client.stream->limit_unacknowledged(settings.user_timeout);
+}
 
 Sessions::Sessions(const ServiceContext& context, Groups& groups, Servers& servers)
     : context_(context), groups_(groups), servers_(servers), tunnels_(context.member), tasks_(context.executor) {
@@ -33,13 +43,23 @@ Task<Status> Sessions::relay(Client& client, NodeId node) {
   Member& member = context_.member;
   const auto is_up = [&] { return member.liveness.up(node); };
   if (!is_up()) co_return fail(ErrorCode::unavailable, "{} is down", member.cluster.name_of(node));
+  const auto send_login = [&]() -> Task<Result<proto::LoginAnswer>> {
+    Task<Result<Bytes>> call =
+        member.rpc.call(node, method::open_session, client.login.SerializeAsString(), client.deadline);
+    CO_TRY(const Bytes answer, co_await with_timeout_unless(liveness_pause, is_up, client.deadline, std::move(call)));
+    co_return parse_message<proto::LoginAnswer>(answer);
+  };
+  if (client.login.asks_for_password()) {
+    CO_TRY(const proto::LoginAnswer answer, co_await send_login());
+    client.password = answer.password();
+    co_return Status();
+  }
   client.login.set_tunnel(context_.random.next());
   const auto end = std::make_shared<ClientEnd>(tunnels_, node, client.stream, context_, client.role, client.login);
-  Task<Result<Bytes>> opening =
-      member.rpc.call(node, method::open_session, client.login.SerializeAsString(), client.deadline);
-  const Result<Bytes> opened = co_await with_timeout_unless(liveness_pause, is_up, client.deadline, std::move(opening));
+  const Result<proto::LoginAnswer> opened = co_await send_login();
   // The server's first bytes may overtake the reply.
   if (!opened && !end->has_received()) co_return fail(opened.error());
+  apply_tcp_settings(client, opened.value_or(proto::LoginAnswer()));
   co_await end->run(client.first);
   co_return Status();
 }
@@ -48,25 +68,59 @@ Task<Result<Bytes>> Sessions::open(RpcRequest call) {
   CO_TRY(proto::Login login, parse_message<proto::Login>(call.payload));
   CO_TRY(const auto run,
          servers_.serving_as(login.instance(), login.wants_standby() ? Report::STANDBY : Report::PRIMARY));
-  if (!login.is_of_node()) CO_TRY_STATUS(co_await with_deadline(call.deadline, prepare(*run, login)));
+  proto::LoginAnswer answer;
+  if (!login.is_of_node()) {
+    CO_TRY(answer, co_await with_deadline(call.deadline, prepare(*run, login)));
+  }
+  if (login.asks_for_password()) co_return answer.SerializeAsString();
   CO_TRY(auto stream, co_await run->server.connect());
   if (!login.is_of_node()) CO_TRY_STATUS(co_await write_all(*stream, login.start_packet()));
   tasks_.spawn(run_server_end(std::make_shared<ServerEnd>(tunnels_, call.from, std::move(stream), run, login)));
-  co_return Bytes();
+  co_return answer.SerializeAsString();
 }
 
-Task<Status> Sessions::prepare(ServerRun& run, proto::Login& login) {
+/// Whether this server is the right one for the login, and recent enough.
+Task<Status> Sessions::check_route(ServerRun& run, proto::Login& login) {
   const uint64_t usual_lag_ms = number_of(run.server.group.known(), max_lag_ms);
   if (!login.has_max_lag_ms() && usual_lag_ms != max_lag_ms.standard)
     login.set_max_lag_ms(static_cast<uint32_t>(usual_lag_ms));
   const bool may_be_stale = login.wants_standby() && !login.has_max_lag_ms();
-  if (may_be_stale) co_return co_await run.catalog.prepare(login);
+  if (may_be_stale) co_return Status();
   CO_TRY(const Groups::DirectoryView directory, co_await groups_.fetch_directory(directory_check_limit));
   if (directory->epoch() != login.directory_epoch())
     co_return fail(ErrorCode::wrong_epoch, "the directory has changed");
   if (login.wants_standby()) CO_TRY_STATUS(co_await run.standby.catch_up(login.max_lag_ms() * 1ms));
   if (context_.defects.has(defect::bound_lag_at_login)) login.clear_max_lag_ms();
-  co_return co_await run.catalog.prepare(login);
+  co_return Status();
+}
+
+Task<Result<proto::LoginAnswer>> Sessions::prepare(ServerRun& run, proto::Login& login) {
+  CO_TRY_STATUS(co_await check_route(run, login));
+  if (!login.wants_standby() && run.passwords.is_behind()) co_await run.passwords.catch_up();
+  // A password that was just set or revoked counts on a standby too, unless that is cut off.
+  if (login.wants_standby() && login.asks_for_password() && run.server.group.has_majority())
+    CO_TRY_STATUS(co_await with_timeout(password_lag_limit, run.standby.catch_up(0s)));
+  CO_TRY(const proto::SqlPassword password, co_await run.passwords.find(login.user()));
+  const Role* const user = context_.access.role(login.user());
+  const bool has_password = !password.stored().empty();
+  // Only the primary ends such sessions when the role becomes a superuser again.
+  if (login.wants_standby() && has_password && context_.access.rights(login.user())->superuser)
+    co_return fail(ErrorCode::unavailable, "the role of a superuser has a password of SQL");
+  proto::LoginAnswer answer;
+  if (login.asks_for_password()) {
+    if (login.needs_database() && !login.wants_standby())
+      CO_TRY_STATUS(co_await run.catalog.check_database(login.database()));
+    *answer.mutable_password() = password;
+    co_return answer;
+  }
+  // The console does not ask. The gateway may have asked another server, or the password has changed since.
+  if (login.has_sql_password() && (login.sql_password() != password.stored() || password.has_expired()))
+    co_return fail(ErrorCode::invalid_argument, "the role has another password in PostgreSQL, or it has expired");
+  if (has_password) login.set_is_superuser(false);
+  CO_TRY_STATUS(co_await run.catalog.prepare(login, has_password && user == nullptr));
+  for (const proto::Setting& setting : run.server.group.known().settings())
+    if (std::ranges::count(tcp_setting_names, setting.name()) > 0) *answer.add_tcp_settings() = setting;
+  co_return answer;
 }
 
 /// A server checks the key, and closes the connection when it has signalled the session.

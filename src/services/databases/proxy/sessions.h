@@ -17,9 +17,12 @@ class Sessions {
     Bytes first{};     // what it has sent behind its start-up packet
     Instant deadline;  // for opening the session
     proto::Login login{};
+    std::map<std::string, std::string> tcp_settings{};  // that it has given
+    proto::SqlPassword password{};                      // the answer to a login that asks for it
   };
   /// Joins the client to that node's server, and completes when the session has ended. After an error the client has
-  /// received nothing. Errors: wrong_epoch if the login's directory is stale; those of Catalog::prepare().
+  /// received nothing. A login that asks for the password needs no stream, and only gets its answer. Errors:
+  /// wrong_epoch if the login's directory is stale; those of Catalog::prepare().
   Task<Status> relay(Client& client, NodeId node);
   /// Errors: those of ServerKeeper::check_creation(), if this node keeps a server of the instance.
   Status check_creation(uint32_t instance) const;
@@ -29,7 +32,8 @@ class Sessions {
   static constexpr uint64_t cancels_at_once = 4;
 
   Task<Result<Bytes>> open(RpcRequest call);
-  Task<Status> prepare(ServerRun& run, proto::Login& login);
+  Task<Status> check_route(ServerRun& run, proto::Login& login);
+  Task<Result<proto::LoginAnswer>> prepare(ServerRun& run, proto::Login& login);
   Task<Result<Bytes>> cancel(Bytes packet);
 
   const ServiceContext& context_;

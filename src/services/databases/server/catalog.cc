@@ -14,7 +14,19 @@ Task<Result<TextRow>> Catalog::query(std::string text, size_t columns) {
   co_return row;
 }
 
-Task<Status> Catalog::prepare(const proto::Login& login) {
+Task<Result<TextRow>> Catalog::ask(std::string text, size_t columns) {
+  const Semaphore::Permit turn = co_await preparing_.acquire();
+  co_return co_await query(std::move(text), columns);
+}
+
+Task<Status> Catalog::check_database(std::string name) {
+  CO_TRY(const TextRow found,
+         co_await ask(fmt::format("SELECT count(*) FROM pg_database WHERE datname = {}", in_quotes(name, '\'')), 1));
+  if (found[0] == "0") co_return fail(ErrorCode::not_found, "the instance lacks the database");
+  co_return Status();
+}
+
+Task<Status> Catalog::prepare(const proto::Login& login, bool keeps_role) {
   const Semaphore::Permit turn = co_await preparing_.acquire();
   const std::string question = fmt::format(
       "{0} SELECT (SELECT rolsuper FROM pg_authid WHERE rolname = {1}), "
@@ -24,13 +36,17 @@ Task<Status> Catalog::prepare(const proto::Login& login) {
       created_databases_max);
   CO_TRY(const TextRow found, co_await query(question, 3));
   const bool has_role = !found[0].empty();
-  const bool has_right_role = found[0] == (login.is_superuser() ? "t" : "f");
+  const bool has_right_role = keeps_role || found[0] == (login.is_superuser() ? "t" : "f");
   const bool has_database = found[1] == "t";
   const bool may_create_database = found[2] == "t" && login.creates_database();
   if (has_right_role && has_database) co_return Status();
   if (login.wants_standby()) co_return fail(ErrorCode::unavailable, "the standby lacks the role or the database");
   if (login.needs_database() && !has_database) co_return fail(ErrorCode::not_found, "the instance lacks the database");
 
+  // A session that was opened with a password of SQL must not become a superuser's.
+  if (!has_right_role && has_role && login.is_superuser())
+    CO_TRY_STATUS(co_await query(fmt::format(
+        "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = {}", in_quotes(login.user(), '\''))));
   if (!has_right_role)
     CO_TRY_STATUS(
         co_await query(fmt::format("{} USER {} {}", has_role ? "ALTER" : "CREATE", in_quotes(login.user(), '"'),

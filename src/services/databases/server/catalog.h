@@ -20,7 +20,12 @@ class Catalog {
 
   /// On the primary it creates or alters the login's role, and creates its database. On a standby it only checks both.
   /// Errors: invalid_argument if a retry cannot help; not_found if the login needs its database, and it is missing.
-  Task<Status> prepare(const proto::Login& login);
+  /// `keeps_role`: the role exists, and the login does not decide whether it is a superuser.
+  Task<Status> prepare(const proto::Login& login, bool keeps_role);
+  /// Errors: not_found.
+  Task<Status> check_database(std::string name);
+  /// A quick question in the node's database, on a connection that is kept. Yields a row with so many columns.
+  Task<Result<TextRow>> ask(std::string text, size_t columns);
   /// The first value of the last row. An empty database is the node's own. Errors: those of decode_error(); closed.
   Task<Result<Bytes>> run(std::string text, std::string database = {});
   /// Ends its sessions. A missing database is no error.

@@ -149,7 +149,8 @@ exec pg_ctl promote --silent --timeout 30
 )sh";
 
 /// Copies the source's database $DATABASE with owners, grants and settings.
-/// - Roles that the target lacks are created first, with their members. A role that it has gets no more members, since
+/// - Roles that the target lacks are created first, with their passwords and members. A role that it has gets no more
+/// members, since
 ///   that would give them rights in its other databases.
 /// - pg_dump is that of $SOURCE_MAJOR: a newer major version's may predate what a minor release has added to the
 ///   source's catalog. With SQL_ASCII it converts nothing, not even the database's name.
@@ -166,6 +167,10 @@ FROM pg_roles, LATERAL (
     string_agg(CASE WHEN has THEN '' ELSE 'NO' END || attribute, ' ') AS statement
   FROM (VALUES ('LOGIN', rolcanlogin), ('SUPERUSER', rolsuper), ('CREATEDB', rolcreatedb), ('INHERIT', rolinherit),
                ('CREATEROLE', rolcreaterole), ('BYPASSRLS', rolbypassrls)) attributes (attribute, has)
+  UNION ALL
+  SELECT 2, format('UPDATE pg_authid SET (rolpassword, rolvaliduntil) = (%L, %L) WHERE rolname = %L',
+    own.rolpassword, to_json(own.rolvaliduntil) #>> '{}', own.rolname)
+  FROM pg_authid own WHERE own.oid = pg_roles.oid
   UNION ALL
   SELECT 2, format('INSERT INTO pg_db_role_setting VALUES (0, %L::regrole, %L)', oid::regrole, rolconfig)
   WHERE rolconfig IS NOT NULL

@@ -114,6 +114,7 @@ Task<Status> ServerKeeper::become_primary(ServerRun& run) {
   CO_TRY_STATUS(co_await with_timeout(primary_start_limit, run.primary.start(std::move(claimed))));
   if (is_new) server.supervise(server.follow_settings());
   if (!context_.defects.has(defect::skip_takeover_wait)) co_await sleep_until(former_lease_end);
+  if (context_.logins != nullptr) server.supervise(run.passwords.run());
   run.role = Report::PRIMARY;
   context_.log.info("PostgreSQL is the primary, in epoch {}", run.epoch);
   co_return Status();

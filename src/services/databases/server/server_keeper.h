@@ -4,6 +4,7 @@
 
 #include "services/databases/server/catalog.h"
 #include "services/databases/server/primary.h"
+#include "services/databases/server/sql_passwords.h"
 #include "services/databases/server/standby.h"
 
 namespace asterism::databases {
@@ -18,6 +19,7 @@ struct ServerRun {
   Postmaster server;
   Standby standby{server};
   Catalog catalog{server};
+  SqlPasswords passwords{server, catalog};
   Witness witness{server, standby, catalog};
   Primary primary{server, witness};
   Report::Role role = Report::STARTING;

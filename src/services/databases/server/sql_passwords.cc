@@ -1,0 +1,106 @@
+#include "services/databases/server/sql_passwords.h"
+
+#include <ranges>
+
+#include "engine/base/utf8.h"
+#include "engine/runtime/timeout.h"
+#include "services/databases/server/scripts.h"
+
+namespace asterism::databases {
+
+static constexpr Duration users_look_pause = 1s, users_barrier_limit = 2s;
+
+/// A new table names the roles whose passwords were ignored until now, with a fingerprint that no user has. The lock of
+/// a client's open ALTER ROLE must not hold up the other sessions.
+static constexpr const char* note_users_statements = R"sql(
+SET lock_timeout = '200ms';
+SET synchronous_commit = local;
+CREATE TABLE IF NOT EXISTS public.cluster_users AS
+  SELECT rolname AS name, 'ignored' AS fingerprint FROM pg_authid WHERE num_nonnulls(rolpassword, rolvaliduntil) > 0;
+WITH
+  present AS (SELECT key::name AS name, value AS fingerprint FROM json_each_text({})),
+  changed AS (
+    SELECT name, present.fingerprint,
+      noted.fingerprint LIKE 'superuser %' IS TRUE AND present.fingerprint LIKE 'superuser %' IS NOT TRUE AS is_demoted
+    FROM present FULL JOIN public.cluster_users noted USING (name)
+    WHERE present.fingerprint IS DISTINCT FROM noted.fingerprint),
+  forgotten AS (DELETE FROM public.cluster_users WHERE name IN (SELECT name FROM changed)),
+  added AS (INSERT INTO public.cluster_users SELECT name, fingerprint FROM changed WHERE fingerprint IS NOT NULL),
+  ended AS (
+    UPDATE pg_authid SET rolpassword = NULL, rolvaliduntil = NULL, rolsuper = rolsuper AND NOT is_demoted FROM changed
+    WHERE rolname = name AND (num_nonnulls(rolpassword, rolvaliduntil) > 0 OR is_demoted))
+SELECT count(*) FROM pg_authid JOIN changed ON rolname = name WHERE num_nonnulls(rolpassword, rolvaliduntil) > 0
+)sql";
+
+bool has_sql_passwords(const ServiceContext& context) {
+  return context.logins != nullptr && context.member.cluster.level() >= sql_passwords_feature_level;
+}
+
+std::string fingerprint_of_user(const AccessState& access, std::string_view name) {
+  const Role* user = access.role(name);
+  if (user == nullptr) return "";
+  const Bytes password = user->password ? user->password->salt + user->password->stored_key : "";
+  return fmt::format("{} {} {}", access.rights(name)->superuser ? "superuser" : "user",
+                     user->login ? "login" : "nologin", to_hex(sha256(password)));
+}
+
+Task<Result<proto::SqlPassword>> SqlPasswords::find(std::string role) {
+  proto::SqlPassword password;
+  // No client may log in as the node, whatever a superuser has set.
+  if (!has_sql_passwords(context_) || role == node_user) co_return password;
+  // The primary may not have ended the password yet, or this standby has not replayed that.
+  const std::string question = fmt::format(
+      "SELECT rolpassword, rolvaliduntil < now() FROM (SELECT) one LEFT JOIN pg_authid ON rolname = {0} "
+      "AND coalesce((SELECT fingerprint FROM public.cluster_users WHERE name = {0}), '') = '{1}'",
+      in_quotes(role, '\''), fingerprint_of_user(context_.access, role));
+  const Result<TextRow> found = co_await catalog_.ask(question, 2);
+  if (!found) co_return fail(ErrorCode::unavailable, "the server cannot tell passwords yet: {}", found.error().message);
+  password.set_stored((*found)[0]);
+  password.set_has_expired((*found)[1] == "t");
+  co_return password;
+}
+
+std::string SqlPasswords::list_users() const {
+  boost::json::object users;
+  for (const std::string& name : std::views::keys(context_.access.roles()))
+    if (name.size() <= identifier_bytes_max && is_utf8(name)) users[name] = fingerprint_of_user(context_.access, name);
+  return boost::json::serialize(users);
+}
+
+Task<Status> SqlPasswords::note_users() {
+  if (list_users() == noted_users_) co_return Status();
+  // Outdated users would end passwords that are in effect.
+  CO_TRY_STATUS(co_await context_.member.metadata.barrier(context_.executor.now() + users_barrier_limit));
+  std::string users = list_users();
+  noted_users_.clear();
+  const std::string text = fmt::format(fmt::runtime(note_users_statements), in_quotes(users, '\''));
+  CO_TRY(const Bytes ended, co_await with_timeout(server_.patience(), catalog_.run(text)));
+  noted_users_ = std::move(users);
+  if (ended != "0")
+    context_.log.warning(
+        "PostgreSQL's roles whose password or VALID UNTIL has ended, since it was ignored so far or the cluster's user "
+        "has changed: {}",
+        ended);
+  co_return Status();
+}
+
+Task<void> SqlPasswords::catch_up() {
+  const Semaphore::Permit turn = co_await noting_.acquire();
+  if (!is_behind()) co_return;
+  const uint64_t version = context_.access.version();
+  has_failed_ = !co_await note_users();
+  tried_version_ = version;
+}
+
+Task<Status> SqlPasswords::run() {
+  while (true) {
+    if (has_failed_) {
+      const Semaphore::Permit turn = co_await noting_.acquire();
+      has_failed_ = !co_await note_users();
+    }
+    co_await catch_up();
+    co_await sleep_for(users_look_pause);
+  }
+}
+
+}  // namespace asterism::databases
