@@ -130,6 +130,8 @@ python_test(databases.instances 500 databases tests/databases/test_instances.py)
 python_test(databases.frameworks 300 databases tests/databases/test_frameworks.py)
 python_test(databases.transfer 400 databases tests/databases/test_database_transfer.py)
 python_test(databases.more_faults 300 databases tests/databases/test_database_faults.py -m long)
+python_test(databases.query 90 databases tests/databases/test_query_route.py)
+python_test(databases.more_steps 400 databases tests/databases/test_planned_steps.py tests/databases/test_passwords.py -m long)
 python_test(databases.more_damage 600 databases tests/databases/test_damage.py -m long)
 python_test(streams.clients 120 streams tests/streams --ignore tests/streams/test_stream_faults.py
             --ignore tests/streams/test_random_sql.py --ignore tests/streams/test_views.py

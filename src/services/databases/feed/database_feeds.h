@@ -1,12 +1,13 @@
 // The tables of all databases as sources and sinks of other services.
 #pragma once
 
+#include "front/postgres/other_port.h"
 #include "services/databases/feed/table_source.h"
 
 namespace asterism::databases {
 
 /// Becomes the context's Neighbours::database_feeds. The arguments must outlive it.
-class DatabaseFeeds final : public Feeds {
+class DatabaseFeeds final : public Feeds, public wire::MissingRelationHints {
  public:
   DatabaseFeeds(const ServiceContext& context, Gateway& gateway);
 

@@ -1,5 +1,9 @@
 #include "services/databases/proxy/ends.h"
 
+#include "front/feeds/feeds.h"
+#include "front/postgres/other_port.h"
+#include "front/service/neighbours.h"
+
 namespace asterism::databases {
 
 ClientEnd::ClientEnd(Tunnels& tunnels, NodeId peer, std::shared_ptr<Stream> stream, const ServiceContext& context,
@@ -16,10 +20,15 @@ Task<Status> ClientEnd::before_sending() {
   co_return Status();
 }
 
-Task<Status> ClientEnd::before_writing(BytesView answers) {
+Task<Status> ClientEnd::before_writing(BytesView& answers) {
   const AnswerCounter::Counts counts = counter_.scan(answers);
   for (uint64_t i = 0; i < counts.requests; ++i) context_.traffic.count(context_.executor.now() - sent_at_, false);
   context_.traffic.errors += counts.errors;
+  if (!counts.error_at) co_return Status();
+  const auto* const hints = dynamic_cast<const wire::MissingRelationHints*>(context_.neighbours.database_feeds);
+  if (hints == nullptr || !hints->find_hint) co_return Status();
+  hinted_answers_ = with_relation_hint(answers, *counts.error_at, hints->find_hint);
+  if (hinted_answers_) answers = *hinted_answers_;
   co_return Status();
 }
 

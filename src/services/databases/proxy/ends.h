@@ -14,13 +14,14 @@ class ClientEnd final : public Tunnels::End {
 
  private:
   Task<Status> before_sending() override;
-  Task<Status> before_writing(BytesView answers) override;
+  Task<Status> before_writing(BytesView& answers) override;
 
   const ServiceContext& context_;
   const std::optional<Principal> role_;
   const bool is_superuser_;  // at the login
   Instant sent_at_ = context_.executor.now();
   AnswerCounter counter_;
+  std::optional<Bytes> hinted_answers_;  // that are being written
 };
 
 class ServerEnd final : public Tunnels::End {
@@ -31,7 +32,7 @@ class ServerEnd final : public Tunnels::End {
 
  private:
   Task<Status> before_sending() override;
-  Task<Status> before_writing(BytesView requests) override;
+  Task<Status> before_writing(BytesView& requests) override;
   Status check_session() const;
 
   const std::shared_ptr<ServerRun> run_;

@@ -141,8 +141,6 @@ Task<void> Gateway::serve(std::unique_ptr<Stream> accepted, bool is_for_replicas
 }
 
 Task<Result<std::unique_ptr<Link>>> Gateway::log_in(OwnLogin own) {
-  constexpr Duration own_login_patience = 10s;
-  constexpr size_t own_unread_bytes_max = 256 << 10;
   // Values are printed and read in one way, whatever the owner of the database has chosen.
   constexpr std::string_view own_options =
       "-c standard_conforming_strings=on -c DateStyle=ISO -c IntervalStyle=postgres -c TimeZone=UTC -c "
@@ -153,17 +151,47 @@ Task<Result<std::unique_ptr<Link>>> Gateway::log_in(OwnLogin own) {
   login.set_user(own.decodes ? node_user : own.role ? own.role->role() : common_name);
   login.set_database(own.database);
   login.set_is_superuser(own.decodes || (own.role && own.role->rights().superuser));
-  if (std::max(login.user().size(), login.database().size()) > identifier_bytes_max || own.database.contains('\0'))
+  const std::string options = fmt::format("{} {}", own.decodes ? node_options : "", own_options);
+  co_return co_await open_own(std::move(login), own.role,
+                              {.parameters = {{"replication", own.decodes ? "database" : "false"},
+                                              {"options", options},
+                                              {"application_name", "asterism view"}}});
+}
+
+Task<Result<std::unique_ptr<Link>>> Gateway::log_in_viewer(std::string database, std::optional<Principal> role,
+                                                           Duration statement_limit) {
+  proto::Login login;
+  login.set_user(role ? role->role() : common_name);
+  login.set_database(database);
+  login.set_is_superuser(role && role->rights().superuser);
+  if (has_sql_passwords(context_)) login.set_sql_password("");
+  const std::string limit_ms = std::to_string(statement_limit / 1ms);
+  co_return co_await open_own(
+      std::move(login), role,
+      {.parameters = {{"statement_timeout", limit_ms}, {"application_name", "asterism console"}}});
+}
+
+/// `packet` has the parameters but for the user, the database and the encoding.
+Task<Result<std::unique_ptr<Link>>> Gateway::open_own(proto::Login login, std::optional<Principal> role,
+                                                      wire::StartPacket packet) {
+  constexpr Duration own_login_patience = 10s;
+  constexpr size_t own_unread_bytes_max = 256 << 10;
+  if (server_programs(context_) == nullptr)
+    co_return fail(ErrorCode::invalid_argument, "{}", missing_server(context_.settings));
+  if (std::max(login.user().size(), login.database().size()) > identifier_bytes_max || login.database().contains('\0'))
     co_return fail(ErrorCode::invalid_argument, "names of users and databases have at most {} bytes",
                    identifier_bytes_max);
-  const std::string options = fmt::format("{} {}", own.decodes ? node_options : "", own_options);
-  login.set_start_packet(wire::encode_start({.code = wire::protocol_3_0,
-                                             .parameters = {{"user", login.user()},
-                                                            {"database", login.database()},
-                                                            {"replication", own.decodes ? "database" : "false"},
-                                                            {"options", options},
-                                                            {"client_encoding", "UTF8"},
-                                                            {"application_name", "asterism view"}}}));
+  packet.code = wire::protocol_3_0;
+  packet.parameters.insert(packet.parameters.begin(),
+                           {{"user", login.user()}, {"database", login.database()}, {"client_encoding", "UTF8"}});
+  login.set_start_packet(wire::encode_start(packet));
+  auto [ours, theirs] = socket_pair(context_.executor, own_unread_bytes_max);
+  Client client{{.stream = std::move(theirs),
+                 .role = std::move(role),
+                 .deadline = context_.executor.now() + own_login_patience,
+                 .login = std::move(login)},
+                std::nullopt,
+                /*is_probe=*/true};
   own_sessions_.spawn(relay_own(std::move(client)));
   auto link = std::make_unique<Link>(std::move(ours));
   CO_TRY_STATUS(co_await link->exchange({}));

@@ -29,6 +29,9 @@ class Gateway {
     bool decodes = false;
   };
   Task<Result<std::unique_ptr<Link>>> log_in(OwnLogin own);
+  /// A session for a user of the console, as a client's with the password of the cluster's user. Errors: the same.
+  Task<Result<std::unique_ptr<Link>>> log_in_viewer(std::string database, std::optional<Principal> role,
+                                                    Duration statement_limit);
   void stop() {
     connections_.stop();
     own_sessions_.cancel();
@@ -39,7 +42,11 @@ class Gateway {
   struct Client;
 
   Task<void> serve(std::unique_ptr<Stream> stream, bool is_for_replicas);
+  Result<Client> client_of(const wire::Greeting& greeting, bool is_for_replicas) const;
+  Task<Result<wire::OwnPassword>> find_password(const wire::Greeting& greeting, bool is_for_replicas);
   Task<void> cancel(wire::CancelKey key);
+  Task<Result<std::unique_ptr<Link>>> open_own(proto::Login login, std::optional<Principal> role,
+                                               wire::StartPacket packet);
   Task<void> relay_own(Client client);
   // These complete when the session has ended. After an error the client has received nothing.
   Task<Status> relay(Client& client, bool is_for_replicas);

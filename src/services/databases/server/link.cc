@@ -20,6 +20,12 @@ Task<Result<wire::Message>> Link::receive(size_t type_bytes) {
 }
 
 Task<Result<wire::Message>> Link::receive_cut(size_t body_bytes_max) {
+  CO_TRY(const wire::Message message, co_await receive_any(body_bytes_max));
+  if (message.type == wire::backend::error) co_return fail(decode_error(message.body));
+  co_return message;
+}
+
+Task<Result<wire::Message>> Link::receive_any(size_t body_bytes_max) {
   constexpr size_t head_bytes = 1 + wire::length_bytes;
   while (cut_bytes_left_ > 0) {
     CO_TRY_STATUS(co_await input_.receive_at_least(1));
@@ -35,7 +41,6 @@ Task<Result<wire::Message>> Link::receive_cut(size_t body_bytes_max) {
       .type = input_.rest()[0], .body = input_.rest().substr(head_bytes, kept - head_bytes), .size = size};
   input_.take(kept);
   cut_bytes_left_ = size - kept;
-  if (message.type == wire::backend::error) co_return fail(decode_error(message.body));
   co_return message;
 }
 

@@ -21,6 +21,8 @@ class Link {
   /// The same, but a longer body is cut to so many bytes, which the message's `size` shows. The next call must be this
   /// one too.
   Task<Result<wire::Message>> receive_cut(size_t body_bytes_max);
+  /// As receive_cut(), but an ErrorResponse is a message like the others.
+  Task<Result<wire::Message>> receive_any(size_t body_bytes_max);
 
   /// Sends the request, and reads until the server is ready or streams. Yields the last row.
   Task<Result<TextRow>> exchange(Bytes request);

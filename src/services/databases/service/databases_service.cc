@@ -145,6 +145,7 @@ class DatabasesService final : public Service, public UserPrograms, public NodeD
     const RouteParts parts{.context = context_, .groups = groups_, .overseer = overseer_};
     std::vector<ServiceRoute> all = instance_routes(parts);
     std::ranges::move(database_routes(parts), std::back_inserter(all));
+    all.push_back(query_route(context_, gateway_));
     return all;
   }
 
@@ -177,7 +178,7 @@ class DatabasesService final : public Service, public UserPrograms, public NodeD
     };
     TaskGroup switching(context_.executor);
     for (ServerKeeper& keeper : servers_.all())
-      if (keeper.serving_as(Report::PRIMARY)) switching.spawn(switch_over(keeper.group()));
+      if (const auto run = keeper.serving_as(Report::PRIMARY)) switching.spawn(switch_over(*run));
     co_await switching.join();
   }
 

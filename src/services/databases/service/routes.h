@@ -6,6 +6,8 @@
 
 namespace asterism::databases {
 
+class Gateway;
+
 /// All must outlive the routes.
 struct RouteParts {
   const ServiceContext& context;
@@ -30,5 +32,7 @@ Task<Result<boost::json::object>> begin_change(RouteParts parts, Change change);
 std::vector<ServiceRoute> instance_routes(RouteParts parts);
 /// Lists of databases and queries; creating, renaming, moving and dropping databases; extensions.
 std::vector<ServiceRoute> database_routes(RouteParts parts);
+/// SQL with the sender's own rights, in a session of its own.
+ServiceRoute query_route(const ServiceContext& context, Gateway& gateway);
 
 }  // namespace asterism::databases
