@@ -12,6 +12,8 @@ import {Services} from "./services";
 import {Sky} from "./sky";
 
 const eventsMax = 100;
+/** Of pages, in URLs. */
+const otherNames = new Map([["sky", "cluster"], ["ledgers", "chains"]]);
 
 const title = h("span", {class: "cluster"});
 const summary = h("p", {class: "summary"});
@@ -73,6 +75,7 @@ function showView(ofNodes: View): void {
   warnings.hidden = news.warnings.length === 0;
   curves.add(news);
   services.update(ofNodes);
+  for (const {page} of pages) page.setView?.(ofNodes);
   sky.setView(news);
   nodes.update(news);
   change.update(news);
@@ -121,7 +124,8 @@ function setOpen(open: boolean): void {
 }
 
 const tabs = new Map<string, HTMLAnchorElement>();
-for (const {name, label} of [{name: "sky", label: "Sky"}, ...pages]) tabs.set(name, h("a", {href: `#${name}`}, label));
+for (const {name, label} of [pages[0]!, {name: "cluster", label: "Cluster"}, ...pages.slice(1)])
+  tabs.set(name, h("a", {href: `#${name}`}, label));
 
 const legend = h("p", {class: "legend"}, h("span", {class: "full"}, "all replicas live"),
   h("span", {class: "some"}, "a quorum"), h("span", {class: "few"}, "fewer"), h("span", {class: "none"}, "none"),
@@ -134,15 +138,16 @@ const left = h("div", {class: "column"},
   h("section", {class: "panel"}, h("h2", {}, "What clients get"), levels.element));
 const right = h("div", {class: "column"},
   h("section", {class: "nodes-section", "aria-label": "All nodes"}, nodes.element, add), eventsPanel);
-const skyPage = h("main", {class: "sky-page"}, services.element, left, right);
-const mains = new Map([["sky", skyPage]]);
+const clusterPage = h("main", {class: "cluster-page"}, services.element, left, right);
+const mains = new Map([["cluster", clusterPage]]);
 for (const {name, page, mainClass} of pages) mains.set(name, h("main", {class: mainClass}, page.element));
 
 function route(): void {
   const [, asked, place] = /^#(\w*)\/?(.*)$/.exec(location.hash) ?? ["", "", ""];
-  const page = mains.has(asked!) ? asked! : "sky";
+  const named = otherNames.get(asked!) ?? asked!;
+  const page = mains.has(named) ? named : "start";
   for (const [name, main] of mains) main.hidden = name !== page;
-  services.poll.show(page === "sky");
+  services.poll.show(page === "cluster");
   for (const entry of pages) entry.page.show?.(entry.name === page, place!);
   for (const [name, tab] of tabs) put(tab, "aria-current", name === page ? "page" : "false");
 }

@@ -1,4 +1,4 @@
-// The pages of the services and of the stories, in the order of their tabs.
+// The first page, and those of the services and of the stories, in the order of their tabs.
 import {ApplicationsPage} from "src/services/applications/console/applications";
 import {ChainsPage} from "src/services/ledgers/console/chains";
 import {ContentPage} from "src/services/content/console/content";
@@ -7,8 +7,9 @@ import {FilesPage} from "src/services/files/console/files";
 import {JobsPage} from "src/services/jobs/console/jobs";
 import {KeysPage} from "src/services/keys/console/keys";
 import {LogPage} from "src/services/log/console/log";
-import type {Keyspace} from "./model";
+import type {Keyspace, View} from "./model";
 import {QueuesPage} from "src/services/queues/console/queues";
+import {StartPage} from "./start";
 import {StoriesPage} from "./stories";
 import {StreamsPage} from "src/services/streams/console/streams";
 import {SwarmsPage} from "src/services/swarms/console/swarms";
@@ -20,12 +21,17 @@ export interface Page {
   show?(shown: boolean, place: string): void;
   /** Called when the node pushes the schema. */
   setSchema?(keyspaces: Keyspace[]): void;
+  /** Called when the node pushes its view of the cluster. */
+  setView?(view: View): void;
 }
 
-interface PageEntry {
+export interface PageLink {
   /** The page's URL is `#name`. */
   name: string;
   label: string;
+}
+
+interface PageEntry extends PageLink {
   page: Page;
   /** The CSS class of the page's `main` element. */
   mainClass?: string;
@@ -34,22 +40,29 @@ interface PageEntry {
 /** Their names, with commas between them. The bundler defines it. */
 declare const builtServices: string;
 
-/** `complain` shows an error in the console's banner. */
+/** Each service has the name and the place that it has in the manual. `complain` shows an error in the console's banner. */
 export function makePages(complain: (text: string | undefined) => void): PageEntry[] {
-  const ifBuilt = (service: string, make: () => PageEntry) => builtServices.split(",").includes(service) ? [make()] : [];
+  const links = new Map<string, PageLink>();
+  const ifBuilt = (service: string, make: () => Page, more: Partial<PageEntry> = {}): PageEntry[] => {
+    if (!builtServices.split(",").includes(service)) return [];
+    const entry = {name: service, label: service[0]!.toUpperCase() + service.slice(1), page: make(), ...more};
+    links.set(service, entry);
+    return [entry];
+  };
   return [
-    {name: "tables", label: "Tables", page: new Tables(), mainClass: "tables-page"},
-    ...ifBuilt("log", () => ({name: "log", label: "Log", page: new LogPage(complain)})),
-    ...ifBuilt("queues", () => ({name: "queues", label: "Queues", page: new QueuesPage(complain)})),
-    ...ifBuilt("keys", () => ({name: "keys", label: "Keys", page: new KeysPage(complain)})),
-    ...ifBuilt("databases", () => ({name: "databases", label: "Databases", page: new DatabasesPage(complain)})),
-    ...ifBuilt("streams", () => ({name: "streams", label: "Streams", page: new StreamsPage()})),
-    ...ifBuilt("files", () => ({name: "files", label: "Files", page: new FilesPage(complain)})),
-    ...ifBuilt("jobs", () => ({name: "jobs", label: "Jobs", page: new JobsPage(complain)})),
-    ...ifBuilt("ledgers", () => ({name: "chains", label: "Chains", page: new ChainsPage(complain)})),
-    ...ifBuilt("applications", () => ({name: "applications", label: "Applications", page: new ApplicationsPage(complain)})),
-    ...ifBuilt("swarms", () => ({name: "swarms", label: "Swarms", page: new SwarmsPage(complain)})),
-    ...ifBuilt("content", () => ({name: "content", label: "Content", page: new ContentPage(complain)})),
+    {name: "start", label: "Start", page: new StartPage(links)},
+    ...ifBuilt("databases", () => new DatabasesPage(complain)),
+    ...ifBuilt("keys", () => new KeysPage(complain)),
+    ...ifBuilt("log", () => new LogPage(complain)),
+    ...ifBuilt("files", () => new FilesPage(complain)),
+    ...ifBuilt("queues", () => new QueuesPage(complain)),
+    ...ifBuilt("tables", () => new Tables(), {mainClass: "tables-page"}),
+    ...ifBuilt("streams", () => new StreamsPage()),
+    ...ifBuilt("jobs", () => new JobsPage(complain)),
+    ...ifBuilt("swarms", () => new SwarmsPage(complain)),
+    ...ifBuilt("content", () => new ContentPage(complain)),
+    ...ifBuilt("applications", () => new ApplicationsPage(complain)),
+    ...ifBuilt("ledgers", () => new ChainsPage(complain), {name: "chains"}),
     {name: "stories", label: "Stories", page: new StoriesPage()},
   ];
 }

@@ -19,7 +19,7 @@ function describe({holds, holds_more}: Holdings): string {
 }
 
 /** Rates add up; latencies are those of the slowest node. */
-function ofCluster(view: View, service: string): Traffic {
+export function trafficOfCluster(view: View, service: string): Traffic {
   const all = view.nodes.flatMap((node) => node.load?.services?.[service] ?? []);
   const sum = (key: keyof Traffic) => all.reduce((total, traffic) => total + (traffic[key] ?? 0), 0);
   const highest = (key: keyof Traffic) => Math.max(0, ...all.map((traffic) => traffic[key] ?? 0));
@@ -59,7 +59,7 @@ export class Services {
     say(this.span, `curves show the last ${duration(this.curves.spanMs / 1000)}`);
     say(this.slowest, describeSlowest(view));
     rows(this.body, [...names].map((name) => ({name})), "No node serves yet.", ({name}) => {
-      const traffic = ofCluster(view, name), holdings = this.holdings[name];
+      const traffic = trafficOfCluster(view, name), holdings = this.holdings[name];
       return [name, "", short(traffic.requests_s), wrongUnlessZero(traffic.errors_s), milliseconds(traffic.median_ms),
               milliseconds(traffic.slow_ms), bytes(traffic.received_bytes_s), bytes(traffic.sent_bytes_s),
               (traffic.loop_percent ?? 0).toFixed(1), wrongUnlessZero(view.leaderless[name] ?? 0),

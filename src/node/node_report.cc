@@ -125,6 +125,7 @@ std::string Node::status_json() {
     if (node.place.machine) nodes.back().get_object()["machine"] = node.place.machine.value;
   }
   status["nodes"] = std::move(nodes);
+  status["logins"] = parts.config.authentication;
   status["next_node"] = parts.member->cluster.next_node().value;
   if (auto change = change_report(parts.member->cluster, health())) status["change"] = std::move(*change);
   status["feature_level"] = {{"active", parts.member->cluster.level()}, {"supported", parts.supported_level()}};

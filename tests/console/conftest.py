@@ -28,7 +28,7 @@ class Page:
     def __init__(self, driver):
         self.driver = driver
 
-    def open(self, address, port, path="/"):
+    def open(self, address, port, path="/#cluster"):
         self.driver.get("about:blank")  # or else a change of the hash alone would not load it anew
         self.driver.get(f"http://{address}:{port}{path}")
         wait_until(lambda: self.find(".card, .tree summary, .tree .hint"), 20, "the console")

@@ -4,6 +4,7 @@ import concurrent.futures
 
 import psycopg
 import pytest
+from selenium.webdriver.common.keys import Keys
 
 from cluster import wait_until
 from databases import connect, settled, sql
@@ -27,6 +28,26 @@ def test_a_database_is_created_and_its_name_stays_text(page, cluster):
     page.find("#database-name")[0].send_keys("<i>shop")
     page.click(".databases-page form button", "Create")
     shows(page, ".banner", "exists")
+
+
+def test_tables_are_listed_and_sql_runs(page, cluster):
+    sql(cluster, """CREATE TABLE "<b>orders" AS SELECT 'tea' AS item, NULL AS note; ANALYZE""")
+    visit(page, cluster)
+    field = page.find("#chosen-database")[0]
+    wait_until(lambda: field.get_attribute("value"), 60, "a database to be chosen")
+    field.send_keys(Keys.CONTROL, "a", Keys.NULL, "shop", Keys.TAB)
+    page.click(".user-tables button", "<b>orders")
+    shows(page, ".databases-page .result td", "tea")
+    assert page.texts(".databases-page .result td") == ["tea", "null"]
+    box = page.find("#database-sql")[0]
+    box.clear()
+    box.send_keys("CREATE VIEW later AS SELECT 1 AS n", Keys.CONTROL, Keys.ENTER)
+    shows(page, ".user-tables button", "later")
+    box.clear()
+    box.send_keys("SELECT m FROM later", Keys.CONTROL, Keys.ENTER)
+    shows(page, ".databases-page .sql-answer .bad", 'column "m" does not exist (42703)')
+    assert page.text(".databases-page .where") == "SELECT m FROM later\n       ^"
+    assert page.complaints() == []
 
 
 def test_queries_are_shown_and_one_is_cancelled(page, cluster):

@@ -66,7 +66,7 @@ def test_cards_stars_and_shards_are_those_of_machines(page, cluster):
     assert all(place.endswith(" · 2 cores") for place in page.texts(".card .place"))
     assert len(page.find(".star.leads")) == 1
     assert hues(page, ".shard") == hues(page, ".star")
-    assert "-core" not in page.text(".sky-page")
+    assert "-core" not in page.text(".cluster-page")
     page.find(".star")[1].click()
     # With three replicas each machine has every shard, on one core or the other.
     assert page.texts(".card.picked h3") == ["n2"] and not page.find(".shard.dim")

@@ -15,13 +15,14 @@ from demo import SERVICES, running_demo
 PHONE = 360, 740
 # Each page, and what shows that it has the demo's data.
 PAGES = {
-    "sky": ".services td",
+    "start": ".clients code",
+    "cluster": ".services td",
     "tables": ".tree summary",
     "log": ".topics button",
     "log/asterism_demo": ".records time",
     "queues": ".queues button",
     "keys": "table.keys button",
-    "databases": ".databases-page .servers button",
+    "databases": ".databases-page .user-tables button",
     "streams": ".streams .chart progress",
     "files": ".entries time",
     "files/asterism_demo/receipts": ".entries time",
@@ -46,7 +47,7 @@ def url(cluster, path):
     return f"http://{cluster.nodes[0]['address']}:{cluster.nodes[0]['http']}{path}"
 
 
-def visit(page, cluster, place="sky"):
+def visit(page, cluster, place="cluster"):
     page.open(cluster.nodes[0]["address"], cluster.nodes[0]["http"], f"/#{place}")
     wait_until(lambda: page.find(PAGES[place]), 60, f"the demo's data on {place}")
 
@@ -95,7 +96,7 @@ def test_a_replica_that_missed_writes_is_reported(page, cluster):
     run(cluster, "DROP KEYSPACE missed")
 
 
-def test_the_first_page_shows_every_service_and_node(page, busy):
+def test_the_clusters_page_shows_every_service_and_node(page, busy):
     visit(page, busy)
     wait_until(lambda: all_are_busy(page), 60, "requests of all services")
     assert column(page, "leaderless") == ["0"] * len(SERVICES)
@@ -153,7 +154,8 @@ def test_curves_have_their_past_when_the_page_opens(page, busy):
 
 
 def test_the_picture_with_a_killed_node(page, busy, tmp_path, request):
-    """docs/images/console-dark.png: with --pictures=docs it is made anew."""
+    """docs/images/console-dark.png and console-start.png: with --pictures=docs they are made anew.
+    ASTERISM_TEST_PORT_OFFSET=0 gives them the standard ports."""
     wanted = request.config.getoption("--pictures")
     picture = pathlib.Path(wanted or tmp_path) / "console-dark.png"
     page.size(1280, 1130)
@@ -165,3 +167,8 @@ def test_the_picture_with_a_killed_node(page, busy, tmp_path, request):
     wait_until(lambda: all_are_busy(page) and set(column(page, "leaderless")) == {"0"}, 90, "all services without n3")
     page.picture(picture)
     assert 10_000 < picture.stat().st_size < 400_000
+    page.size(1280, 830)
+    page.click(".top nav a", "Start")
+    wait_until(lambda: page.find(PAGES["start"]), 20, "the first page")
+    page.picture(picture.with_name("console-start.png"))
+    assert "2 of 3 nodes up" in page.text(".summary")

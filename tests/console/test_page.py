@@ -181,11 +181,11 @@ def test_everything_is_reached_by_keyboard_and_has_a_name(page, shop):
     page.open(*at(shop))
     wait_until(lambda: all_up(page) and page.find(".shard") and page.find(".actions button:enabled"), 20, "the cluster")
     reached = []
-    for _ in range(36):
+    for _ in range(37):
         ActionChains(page.driver).send_keys(Keys.TAB).perform()
         reached.append(focus(page))
     assert all(reached), reached
-    for name in ("Sky", "Tables", "Shards of", "Kill n1", "Freeze n2", "Cut off n3", "Decommission n2",
+    for name in ("Start", "Cluster", "Tables", "Shards of", "Kill n1", "Freeze n2", "Cut off n3", "Decommission n2",
                  "Add a node", "Try it", "Events"):
         assert name in reached, (name, reached)
     assert any(name.startswith("n2, up") for name in reached)
@@ -202,9 +202,9 @@ def test_everything_is_reached_by_keyboard_and_has_a_name(page, shop):
 
 def test_a_phone_needs_no_sideways_scrolling(page, shop):
     page.size(360, 740, phone=True)
-    for path in ("/", "/#tables"):
+    for path in ("/#cluster", "/#tables"):
         page.open(*at(shop), path)
-        wait_until(lambda: page.find(".shard") or path != "/", 20, "the shards")
+        wait_until(lambda: page.find(".shard") or path != "/#cluster", 20, "the shards")
         width = page.driver.execute_script("return document.documentElement.scrollWidth")
         assert width <= 360, f"{path} is {width} pixels wide"
     assert page.find("#statement")[0].location["y"] < page.find(".tree")[0].location["y"]

@@ -2,6 +2,7 @@
 import {confirmed, decoded, facts, h, options, replace, rows, say, table, time} from "console/src/dom";
 import {Poll, post} from "console/src/live";
 import {bytes, duration, milliseconds, short} from "console/src/model";
+import {DatabaseTables} from "./databases_tables";
 
 const everyMs = 2000;
 
@@ -77,6 +78,7 @@ export class DatabasesPage {
   private readonly newOwner = h("input", {id: "database-owner", placeholder: "postgres", autocomplete: "off", spellcheck: "false"});
   private readonly newInstance = h("select", {id: "database-instance"});
   private readonly creation = h("button", {}, "Create");
+  private readonly tables = new DatabaseTables();
   private readonly title = h("h2");
   private readonly about = h("div");
   private readonly servers = h("tbody");
@@ -112,7 +114,7 @@ export class DatabasesPage {
           h("label", {for: this.newOwner.id}, "Owner"), this.newOwner,
           h("label", {for: this.newInstance.id}, "Instance"), this.newInstance, this.creation),
         this.listNote, table("databases stacked", ["database", "instance", "owner", "size", "connections"], this.databases)),
-      this.serversPanel, ...this.queryPanels);
+      ...this.tables.panels, this.serversPanel, ...this.queryPanels);
   }
 
   show(shown: boolean, place: string): void {
@@ -122,6 +124,7 @@ export class DatabasesPage {
     this.statusPoll.show(shown);
     this.statusPoll.now();
     this.listPoll.show(shown);
+    this.tables.show(shown);
   }
 
   private async refreshStatus(): Promise<void> {
@@ -161,6 +164,7 @@ export class DatabasesPage {
     const {error, databases, unavailable} = await ask<Listing>("list", {});
     say(this.listNote, error ?? (unavailable?.length ? `The databases of ${unavailable.join(", ")} are missing: no primary answers.` : ""));
     if (!databases) return;
+    this.tables.offer(databases.filter(({hidden}) => !hidden).map(({name}) => name));
     const items = databases.map((database) => ({name: `${database.instance}/${database.name}`, database}));
     rows(this.databases, items, "There are no databases.", ({database}) => [
       database.name, database.hidden ? `${database.instance} (hidden: the name leads to another instance)` : database.instance,

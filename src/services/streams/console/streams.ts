@@ -2,9 +2,9 @@
 import {decoded, h, replace, say} from "console/src/dom";
 import {Poll} from "console/src/live";
 import {count} from "console/src/model";
-import {askRelations, type Relation} from "./streams_calls";
+import {SqlPrompt} from "console/src/sql_prompt";
+import {askRelations, runSql, type Relation} from "./streams_calls";
 import {linkTo, StreamGraph} from "./streams_graph";
-import {SqlPrompt} from "./streams_prompt";
 import {RelationPanel} from "./streams_relation";
 
 const everyMs = 1000;
@@ -27,7 +27,8 @@ export class StreamsPage {
     h("h2", {}, "Sources, views and sinks"), this.graph.element);
   private readonly panel = new RelationPanel();
   private readonly poll = new Poll(everyMs, () => this.ask());
-  private readonly prompt = new SqlPrompt(() => this.poll.now());
+  private readonly prompt = new SqlPrompt({id: "sql", send: runSql, ran: () => this.poll.now(),
+                                           afterTimeout: "A view goes on being filled."});
   private readonly empty = h("section", {class: "panel first-view", hidden: true}, h("h2", {}, "No views yet"),
     h("p", {}, "A materialized view keeps a query's result current. This one counts the JSON records of a topic by page:"),
     h("pre", {}, firstView),

@@ -1,11 +1,6 @@
-// The routes of streams (src/services/streams/service/routes.h), and their results as tables.
-import {h} from "console/src/dom";
+// The routes of streams (src/services/streams/service/routes.h).
 import {post} from "console/src/live";
-
-export interface Column {
-  name: string;
-  type: string;
-}
+import type {Column, SqlAnswer, SqlResult} from "console/src/sql";
 
 /** Only tables and materialized views have the members from `state` on. */
 export interface Relation {
@@ -24,27 +19,6 @@ export interface Relation {
   lag?: number;
   unsent_records?: number;
   disk_bytes?: number;
-}
-
-export interface SqlResult {
-  columns: Column[];
-  rows: (string | null)[][];
-  tag: string;
-  truncated: boolean;
-}
-
-export interface SqlReport {
-  state: string;
-  message: string;
-  hint: string;
-  /** In characters from 1; 0 if there is none. */
-  position: number;
-}
-
-export interface SqlAnswer {
-  results: SqlResult[];
-  notices: SqlReport[];
-  error: SqlReport | null;
 }
 
 const querySeconds = 5;
@@ -74,20 +48,6 @@ export async function query(sql: string, rows: number): Promise<SqlResult | stri
   }
 }
 
-export function quoted(name: string): string {
-  return `"${name.replace(/"/g, '""')}"`;
-}
-
 export function isNumeric({type}: Column): boolean {
   return ["smallint", "integer", "bigint", "numeric", "real", "double precision"].includes(type);
-}
-
-export function resultTable({columns, rows, truncated}: SqlResult): HTMLElement {
-  const heading = (column: Column) => h("th", {scope: "col"}, column.name, h("small", {}, column.type));
-  const cell = (value: string | null) => h("td", {class: value === null && "null"}, value ?? "null");
-  return h("div", {class: "result", tabindex: 0, role: "group", "aria-label": "Rows"},
-    h("table", {}, h("thead", {}, h("tr", {}, ...columns.map(heading))),
-      h("tbody", {}, ...rows.map((row) => h("tr", {}, ...row.map(cell))))),
-    rows.length === 0 && h("p", {class: "hint"}, "No rows."),
-    truncated && h("p", {class: "hint"}, `These are the first ${rows.length} rows. psql reads all.`));
 }

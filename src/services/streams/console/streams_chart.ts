@@ -2,7 +2,8 @@
 import {barChart, type Bar} from "console/src/bars";
 import {Sparkline} from "console/src/curves";
 import {h, options, replace, time} from "console/src/dom";
-import {isNumeric, query, quoted, type Column, type Relation} from "./streams_calls";
+import {quoted, type Column} from "console/src/sql";
+import {isNumeric, query, type Relation} from "./streams_calls";
 
 const barsMax = 12, pointsMax = 300;
 

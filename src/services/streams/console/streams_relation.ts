@@ -2,7 +2,8 @@
 import {facts, h, replace, say} from "console/src/dom";
 import {Poll} from "console/src/live";
 import {bytes} from "console/src/model";
-import {query, quoted, resultTable, type Relation} from "./streams_calls";
+import {quoted, resultTable} from "console/src/sql";
+import {query, type Relation} from "./streams_calls";
 import {StreamChart} from "./streams_chart";
 
 const everyMs = 1000, rowsShown = 12;

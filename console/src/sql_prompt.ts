@@ -1,8 +1,19 @@
 // The box that runs SQL.
-import {h, type Child} from "console/src/dom";
-import {resultTable, runSql, type SqlAnswer, type SqlReport} from "./streams_calls";
+import {h, type Child} from "./dom";
+import {resultTable, type SqlAnswer, type SqlReport} from "./sql";
 
 const rowsMax = 200, statementSeconds = 20, cancelled = "57014";
+
+interface PromptOptions {
+  /** Of the text area. */
+  id: string;
+  /** Throws if the node refuses or does not answer. */
+  send(sql: string, rows: number, seconds: number): Promise<SqlAnswer>;
+  /** Called after each run. */
+  ran(): void;
+  /** Advice for a statement that took too long. */
+  afterTimeout: string;
+}
 
 /** The line that the position is in, and a caret below it. */
 function pointer(sql: string, position: number): HTMLElement {
@@ -12,30 +23,32 @@ function pointer(sql: string, position: number): HTMLElement {
   return h("pre", {class: "where"}, `${before}${after}\n${before.replace(/[^\t]/gu, " ")}^`);
 }
 
-function errorParts(sql: string, {state, message, hint, position}: SqlReport): Child[] {
-  const advice = state === cancelled ? `A statement has ${statementSeconds} s here. A view goes on being filled.` : hint;
+function errorParts(sql: string, {state, message, hint, position}: SqlReport, afterTimeout: string): Child[] {
+  const advice = state === cancelled ? `A statement has ${statementSeconds} s here. ${afterTimeout}` : hint;
   return [h("p", {class: "note bad"}, `${message} (${state})`), position > 0 && pointer(sql, position),
           advice && h("p", {class: "hint"}, advice)];
 }
 
-function answerParts(sql: string, {results, notices, error}: SqlAnswer): Child[] {
+function answerParts(sql: string, {results, notices, error}: SqlAnswer, afterTimeout: string): Child[] {
   return [...notices.map(({message}) => h("p", {class: "note"}, message)),
           ...results.map((result) => result.columns.length > 0 ? resultTable(result) : h("p", {class: "note good"}, result.tag)),
-          ...(error ? errorParts(sql, error) : [])];
+          ...(error ? errorParts(sql, error, afterTimeout) : [])];
 }
 
 export class SqlPrompt {
-  private readonly text = h("textarea", {id: "sql", rows: 3, spellcheck: "false", autocapitalize: "off",
+  private readonly text = h("textarea", {rows: 3, spellcheck: "false", autocapitalize: "off",
                                          onkeydown: (event: KeyboardEvent) => this.onKey(event)});
   private readonly button = h("button", {type: "button", class: "primary", "aria-label": "Run SQL",
                                          onclick: () => void this.run()}, "Run");
   private readonly answer = h("div", {class: "sql-answer", role: "status"});
-  readonly element = h("section", {class: "panel prompt"}, h("h2", {}, h("label", {for: "sql"}, "SQL")), this.text,
+  private readonly label = h("label", {}, "SQL");
+  readonly element = h("section", {class: "panel prompt"}, h("h2", {}, this.label), this.text,
     h("div", {class: "controls"}, this.button, h("span", {class: "keys"}, "Ctrl+Enter. Each run is a session of its own.")),
     this.answer);
 
-  /** `ran` is called after each run. */
-  constructor(private readonly ran: () => void) {}
+  constructor(private readonly options: PromptOptions) {
+    this.text.id = this.label.htmlFor = options.id;
+  }
 
   offer(sql: string): void {
     this.text.value = sql;
@@ -48,15 +61,16 @@ export class SqlPrompt {
     void this.run();
   }
 
-  private async run(): Promise<void> {
+  async run(): Promise<void> {
     const sql = this.text.value;
     if (this.button.disabled || sql.trim() === "") return;
     this.button.disabled = true;
     this.answer.replaceChildren(h("p", {class: "hint"}, "Running…"));
-    const parts = await runSql(sql, rowsMax, statementSeconds).then(
-      (answer) => answerParts(sql, answer), (error: Error) => [h("p", {class: "note bad"}, error.message)]);
+    const parts = await this.options.send(sql, rowsMax, statementSeconds).then(
+      (answer) => answerParts(sql, answer, this.options.afterTimeout),
+      (error: Error) => [h("p", {class: "note bad"}, error.message)]);
     this.answer.replaceChildren(h("div", {}, ...parts));
     this.button.disabled = false;
-    this.ran();
+    this.options.ran();
   }
 }
