@@ -36,6 +36,29 @@ def test_all_problems_are_named_and_nothing_is_imported(cluster, tmp_path):
     assert queue_command(cluster, "export") == before
 
 
+def test_an_import_of_one_virtual_host_takes_only_its_part(cluster, tmp_path):
+    def names(kind, vhost):
+        return [each["name"] for each in api(cluster, "GET", kind, vhost).json()]
+
+    tiny = {"vhost": "test", "name": "tiny", "pattern": "", "definition": {"max-length": 1}}
+    both = {"vhosts": [{"name": "prod"}, {"name": "test"}], "policies": [tiny],
+            "queues": [{"vhost": "prod", "name": "orders"}, {"vhost": "test", "name": "scratch"}, {"name": "plain"}]}
+    api(cluster, "PUT", "vhosts", "prod")
+    queue_command(cluster, "import", saved(tmp_path, both), "--vhost", "prod")
+    assert api(cluster, "POST", "definitions", "prod", body=both).status_code == 204
+    done = command("queue", "import", saved(tmp_path, {"policies": [tiny]}), "--vhost", "prod", "--data", cluster.data)
+    assert (names("queues", "prod"), names("policies", "prod")) == (["orders", "plain"], ["rabbitmq-delivery-limit"])
+    assert done.returncode == 1 and "other virtual hosts than 'prod'" in done.stderr
+    assert api(cluster, "GET", "vhosts", "test").status_code == 404
+
+    queue_command(cluster, "import", saved(tmp_path, both), "--vhost", "test")
+    assert (names("queues", "test"), names("policies", "test")) == (["plain", "scratch"], ["rabbitmq-delivery-limit", "tiny"])
+    api(cluster, "PUT", "vhosts", "copy")
+    assert api(cluster, "POST", "definitions", "copy", body=both).status_code == 400
+    assert api(cluster, "POST", "definitions", "copy", body=api(cluster, "GET", "definitions", "prod").json()).ok
+    assert names("queues", "copy") == ["orders", "plain"]
+
+
 def test_an_import_that_a_client_thwarts_is_undone(cluster):
     definitions = {"vhosts": [{"name": "undone"}], "exchanges": [{"name": "undone"}],
                    "queues": [{"name": f"undone{number}"} for number in range(1000)] + [{"name": "contested"}]}

@@ -45,11 +45,13 @@ class ImportPlanner {
       : admin_(admin), broker_(admin.broker()), options_(std::move(options)) {}
 
   Task<Status> read(const json::object& file) {
-    CO_TRY_STATUS(co_await admin_.refresh(options_.vhost));
+    CO_TRY_STATUS(co_await admin_.refresh(""));
     CO_TRY(auto existing, co_await broker_.groups.list(""));
     for (proto::QueueInfo& each : existing) add_known_queue(std::move(*each.mutable_definition()), each.is_down());
     CO_TRY_STATUS(trial_.restore(admin_.topology().snapshot()));
-    if (options_.vhost.empty()) co_await read_list(file, "vhosts", &ImportPlanner::add_vhost);
+    if (!options_.vhost.empty()) CO_TRY_STATUS(choose_source_vhost(file));
+    co_await read_list(file, "vhosts", &ImportPlanner::add_vhost);
+    if (!options_.vhost.empty() && report.problems.empty()) CO_TRY_STATUS(trial_.vhost(options_.vhost));
     co_await read_list(file, "exchanges", &ImportPlanner::add_exchange);
     co_await read_list(file, "queues", &ImportPlanner::add_queue);
     co_await read_list(file, "bindings", &ImportPlanner::add_binding);
@@ -78,6 +80,31 @@ class ImportPlanner {
 
   static Bytes name_in(const json::object& item) { return JsonMembers(item).text("name"); }
 
+  /// Empty if the item of that list names no virtual host.
+  static Bytes vhost_named_in(std::string_view list, const json::object& item) {
+    return JsonMembers(item).text(list == "vhosts" ? "name" : "vhost");
+  }
+
+  Status choose_source_vhost(const json::object& file) {
+    std::set<Bytes> named;
+    for (const std::string_view list : {"vhosts", "exchanges", "queues", "bindings", "policies", "parameters"})
+      for (const json::object* item : JsonMembers(file).list(list)) named.insert(vhost_named_in(list, *item));
+    named.erase("");
+    source_vhost_ = options_.vhost;
+    if (named.empty() || named.contains(options_.vhost)) return {};
+    if (named.size() > 1 || !options_.may_rename_vhost)
+      return fail(ErrorCode::invalid_argument, "the file describes other virtual hosts than '{}', such as '{:.255}'",
+                  options_.vhost, *named.begin());
+    source_vhost_ = *named.begin();
+    return {};
+  }
+
+  bool is_of_other_vhost(std::string_view list, const json::object& item) const {
+    if (options_.vhost.empty()) return false;
+    const Bytes named = vhost_named_in(list, item);
+    return !named.empty() && named != source_vhost_;
+  }
+
   Task<void> read_list(const json::object& file, std::string_view list,
                        Status (ImportPlanner::*add)(const json::object&)) {
     JsonMembers members(file);
@@ -86,6 +113,7 @@ class ImportPlanner {
     Slicer slicer;
     for (size_t i = 0; i < items.size(); ++i) {
       co_await slicer.after_call();
+      if (is_of_other_vhost(list, *items[i])) continue;
       JsonMembers item(*items[i]);
       vhost_ = options_.vhost.empty() ? item.text("vhost", Topology::default_vhost) : options_.vhost;
       const Bytes name = item.text("name");
@@ -127,7 +155,7 @@ class ImportPlanner {
   }
 
   Status add_vhost(const json::object& item) {
-    vhost_ = name_in(item);
+    if (options_.vhost.empty()) vhost_ = name_in(item);
     if (trial_.vhost(vhost_)) return {};
     TRY_STATUS(admin_.check_new_vhost(vhost_));
     TopologyStep step;
@@ -274,6 +302,7 @@ class ImportPlanner {
   Broker& broker_;
   const ImportOptions options_;
   Topology trial_;
+  Bytes source_vhost_;                  // what the file calls ImportOptions::vhost
   Bytes vhost_;                         // of the present item
   std::map<Bytes, KnownQueue> queues_;  // by key::name: those that exist, and those of the plan
   std::map<uint32_t, size_t> queues_by_group_;

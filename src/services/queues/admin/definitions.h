@@ -6,7 +6,11 @@
 namespace asterism::queues {
 
 struct ImportOptions {
-  Bytes vhost{};  // not empty: all goes into this one, and the file's users are left out
+  /// Not empty: only the file's part for this virtual host is imported, with the items that name none. Users are left
+  /// out.
+  Bytes vhost{};
+  /// A file that describes only one other virtual host goes into `vhost`. Otherwise it is refused.
+  bool may_rename_vhost = false;
   /// Each virtual host of the file gets RabbitMQ 4's delivery limit as a fallback policy.
   bool sets_delivery_limit = false;
   /// The server cancels the request after this time. The import gives up early enough to undo its changes.

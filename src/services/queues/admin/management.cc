@@ -417,8 +417,8 @@ class ManagementCall {
       co_return with_json(file);
     }
     if (!is(post, {"definitions"}) && !is(post, {"definitions", "*"})) co_return unknown();
-    CO_TRY(const ImportReport report,
-           co_await import_definitions(admin_, body_, {.vhost = vhost(), .request_time = management_limit}));
+    const ImportOptions options{.vhost = vhost(), .may_rename_vhost = true, .request_time = management_limit};
+    CO_TRY(const ImportReport report, co_await import_definitions(admin_, body_, options));
     if (report.problems.empty()) co_return without_body(204);
     std::string all;
     for (const Error& each : report.problems) all += (all.empty() ? "" : "\n") + each.message;
