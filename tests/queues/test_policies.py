@@ -1,7 +1,11 @@
 """Policies of queues and exchanges."""
 
+import collections
+import re
+
 import pika
 import pytest
+import requests
 
 import aws
 from cluster import OTHER_PORT_OFFSET, Cluster, command, wait_until
@@ -10,6 +14,36 @@ from queues import api, bodies, confirming, next_message, queue_command
 
 def put_policy(cluster, name, pattern, definition, vhost="/", **more):
     return api(cluster, "PUT", "policies", vhost, name, body={"pattern": pattern, "definition": definition, **more})
+
+
+def discarded(cluster):
+    """By reason, of all nodes."""
+    counts = collections.Counter()
+    for node in cluster.nodes:
+        page = requests.get(f"http://{node['address']}:{node['http']}/metrics", timeout=30).text
+        for reason, count in re.findall(r'^asterism_queues_discarded_total{.*reason="(\w+)".*} (\d+)', page, re.M):
+            counts[reason] += int(count)
+    return counts
+
+
+def test_each_discarded_message_is_counted_once_and_logged(cluster):
+    channel, before = confirming(cluster), discarded(cluster)
+    to = {"x-message-ttl": 0, "x-dead-letter-exchange": ""}
+    queues = {"lossy-ttl": {"x-message-ttl": 0}, "lossy-short": {"x-max-length": 1}, "lossy-purged": {}, "lossy-deleted": {},
+              "lossy-full": {**to, "x-dead-letter-routing-key": "no room"},
+              "lossy-missing": {**to, "x-dead-letter-routing-key": "nowhere"},
+              "lossy-unbound": {**to, "x-dead-letter-exchange": "amq.direct"}}
+    channel.queue_declare("no room", arguments={"x-max-length": 0, "x-overflow": "reject-publish"})
+    for name, arguments in queues.items():
+        channel.queue_declare(name, arguments=arguments)
+    for name in [*queues, "nowhere"] * 3:
+        channel.basic_publish("", name, "x")
+    channel.basic_reject(channel.basic_get("lossy-short")[0].delivery_tag, requeue=False)
+    channel.queue_purge("lossy-purged")
+    channel.queue_delete("lossy-deleted")
+    wanted = {"expired": 3, "maxlen": 2, "rejected": 1, "purged": 3, "queue_deleted": 3, "dead_letter": 9, "unroutable": 3}
+    wait_until(lambda: discarded(cluster) - before == wanted, 10, "the counters")
+    assert "".join(map(cluster.log, range(3))).count('messages for "lossy-ttl" in vhost "/" are discarded') == 1
 
 
 def test_a_policy_holds_for_existing_and_later_queues_until_it_is_deleted(cluster):

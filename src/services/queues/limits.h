@@ -20,6 +20,8 @@ inline constexpr FeatureLevel recalls_feature_level = 18, policies_feature_level
 inline constexpr FeatureLevel atomic_commits_feature_level = 18, large_bodies_feature_level = 18;
 /// OpenWire, and the envelopes of its messages.
 inline constexpr FeatureLevel openwire_feature_level = 18;
+/// Enqueue.is_dead_letter.
+inline constexpr FeatureLevel marked_dead_letters_feature_level = 19;
 
 namespace method {
 inline constexpr uint16_t groups = 700;

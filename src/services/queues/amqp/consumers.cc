@@ -114,7 +114,8 @@ Verdict Consumers::consume_replies(const Bytes& tag, const Method& method) {
   reply_tag_ = tag;
   reply_address_ = link_.broker.direct_replies.open([this](BytesView encoded) {
     const Result<Message> reply = Message::decode(encoded);
-    if (!reply || link_.pipeline.backlog() > reply_backlog_bytes_max) return;
+    if (!reply || link_.pipeline.backlog() > reply_backlog_bytes_max)
+      return link_.broker.discards.note(Discard::undeliverable, link_.session.vhost(), DirectReplies::queue);
     link_.send(channel_, {.id = MethodId::basic_deliver, .consumer_tag = reply_tag_, .delivery_tag = ++last_tag_},
                *reply);
   });

@@ -129,6 +129,7 @@ class HttpSubscriber {
     if (is_transient && delay) co_return delay;
     const Bytes target = is_confirmation(*message) ? "" : dead_letter_queue_in(binding_.decoded_arguments);
     if (!target.empty()) co_return co_await redrive(*message, target);
+    broker_.discards.note(Discard::undeliverable, queue_.vhost(), name_);
     warn("a message is given up: " +
          (response ? fmt::format("status {}", response->status) : response.error().message));
     co_return std::nullopt;

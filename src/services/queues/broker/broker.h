@@ -36,9 +36,10 @@ struct Broker {
   LargeRequests large_deliveries{context.executor, /*shared_bytes_max=*/64 << 20};
   RequestLimits limits{context.access};
   Exchanges exchanges{context.member};
-  QueueGroups groups{context.member, exchanges};
+  Discards discards{context.member};
+  QueueGroups groups{context.member, exchanges, discards};
   Holders holders{context.member, groups};
-  DirectReplies direct_replies{context.member};
+  DirectReplies direct_replies{context.member, discards};
   Clients clients{context.member};
   Caretaker caretaker{context.member, groups, exchanges};
   PolicyKeeper policy_keeper{context.member, groups, exchanges};

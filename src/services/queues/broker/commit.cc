@@ -31,6 +31,9 @@ class Commit {
     CO_TRY_STATUS(committed);
     CO_TRY_STATUS(concluded);
     broker_.published += content_.publications.size();
+    for (size_t index = 0; index < is_routed_.size(); ++index)
+      if (!is_routed_[index])
+        broker_.discards.note(Discard::unroutable, session_.vhost(), content_.publications[index].exchange);
     for (const auto& [address, message] : replies_) broker_.direct_replies.send(address, message);
     co_return std::move(is_routed_);
   }

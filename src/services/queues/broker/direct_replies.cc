@@ -25,7 +25,7 @@ Bytes addressed(BytesView address, BytesView message) {
 
 }  // namespace
 
-DirectReplies::DirectReplies(Member& member) : member_(member) {
+DirectReplies::DirectReplies(Member& member, Discards& discards) : member_(member), discards_(discards) {
   member.rpc.handle(method::direct_reply, [this](RpcRequest request) -> Task<Result<Bytes>> {
     ByteReader in(request.payload);
     const BytesView address = in.sized();
@@ -43,6 +43,7 @@ Bytes DirectReplies::open(Receive receiver) {
 bool DirectReplies::receive(BytesView address, BytesView message) {
   const auto found = open_.find(address);
   if (found != open_.end() && !message.empty()) found->second(message);
+  if (found == open_.end() && !message.empty()) discards_.note(Discard::undeliverable, "", queue);
   return found != open_.end();
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "engine/cluster/member.h"
+#include "services/queues/broker/discards.h"
 
 namespace asterism::queues {
 
@@ -16,7 +17,7 @@ class DirectReplies {
   using Receive = std::function<void(BytesView message)>;
 
   /// Registers its RPC.
-  explicit DirectReplies(Member& member);
+  DirectReplies(Member& member, Discards& discards);
 
   /// Returns a new address, whose replies `receive` gets until close().
   Bytes open(Receive receive);
@@ -29,6 +30,7 @@ class DirectReplies {
   bool receive(BytesView address, BytesView message);
 
   Member& member_;
+  Discards& discards_;
   std::map<Bytes, Receive, std::less<>> open_;
 };
 

@@ -11,8 +11,8 @@ constexpr Duration parking_poll = 100ms;
 
 class QueueGroups::Machine final : public GroupMachine, Queues::Effects {
  public:
-  Machine(const Context& context, WaitQueue& caretaker_news)
-      : GroupMachine(context), queues(map(), *this, context.defects), caretaker_news_(caretaker_news) {}
+  Machine(const Context& context, QueueGroups& groups)
+      : GroupMachine(context), queues(map(), *this, context.defects), groups_(groups) {}
 
   bool gives_way() const override { return true; }
 
@@ -46,9 +46,14 @@ class QueueGroups::Machine final : public GroupMachine, Queues::Effects {
   Status send(const proto::Command& command, std::optional<uint32_t> group) override {
     return hand_over(group.value_or(group_of(key::name(command.queue()))), command.SerializeAsString());
   }
-  void call_caretaker() override { caretaker_news_.wake_all(); }
+  void call_caretaker() override { groups_.caretaker_news_.wake_all(); }
+  void note_discard(Discard reason, const proto::QueueName& queue, uint64_t messages) override {
+    // Every replica comes here, and the sum over all nodes must count a message once.
+    if (messages > 0 && groups_.is_leader(number()))
+      groups_.discards_.note(reason, queue.vhost(), queue.name(), messages);
+  }
 
-  WaitQueue& caretaker_news_;
+  QueueGroups& groups_;
 };
 
 proto::QueueName queue_name(BytesView vhost, BytesView name, uint64_t id) {
@@ -60,9 +65,10 @@ proto::QueueName queue_name(BytesView vhost, BytesView name, uint64_t id) {
 }
 
 // Senders and connections bound what is pending, and wait instead of failing.
-QueueGroups::QueueGroups(Member& member, Exchanges& exchanges)
+QueueGroups::QueueGroups(Member& member, Exchanges& exchanges, Discards& discards)
     : member_(member),
       exchanges_(exchanges),
+      discards_(discards),
       set_(member,
            {.name = "queues",
             .folder = "queues",
@@ -71,9 +77,7 @@ QueueGroups::QueueGroups(Member& member, Exchanges& exchanges)
             .level = queues_feature_level,
             .has_node_groups = true,
             .pending_bytes_max = UINT64_MAX},
-           [this](const GroupMachine::Context& context) {
-             return std::make_shared<Machine>(context, caretaker_news_);
-           }) {}
+           [this](const GroupMachine::Context& context) { return std::make_shared<Machine>(context, *this); }) {}
 
 uint32_t QueueGroups::group_of(const proto::QueueName& queue) const {
   const proto::LocalQueue* local = exchanges_.topology().local_queue(queue);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "front/groups/group_set.h"
+#include "services/queues/broker/discards.h"
 #include "services/queues/broker/exchanges.h"
 #include "services/queues/store/queues.h"
 
@@ -10,7 +11,7 @@ namespace asterism::queues {
 /// Made like a GroupSet. Calls end within request_limit.
 class QueueGroups {
  public:
-  QueueGroups(Member& member, Exchanges& exchanges);
+  QueueGroups(Member& member, Exchanges& exchanges, Discards& discards);
 
   /// As far as this node knows: it may lack a local queue that was declared a moment ago.
   uint32_t group_of(const proto::QueueName& queue) const;
@@ -68,6 +69,7 @@ class QueueGroups {
 
   Member& member_;
   Exchanges& exchanges_;
+  Discards& discards_;
   WaitQueue caretaker_news_;
   GroupSet set_;
 };

@@ -53,7 +53,7 @@ Task<Status> Sender::enqueue_large(proto::QueueName queue, BytesView message, By
   flush();
   ++in_flight_;
   ++receipt->open;
-  co_await await_enqueue(propose_large(std::move(queue), message, body, exemption), {std::move(receipt)}, 0);
+  co_await await_enqueue(queue, propose_large(queue, message, body, exemption), {std::move(receipt)}, 0);
   co_return failure_;
 }
 
@@ -86,9 +86,11 @@ void Sender::settle(Holder& holder, uint64_t delivery, Settlement kind) {
 void Sender::flush() {
   collected_bytes_ = 0;
   in_flight_ += enqueues_.size() + settles_.size();
-  for (auto& [name, batch] : std::exchange(enqueues_, {}))
-    tasks_.spawn(
-        await_enqueue(broker_.groups.propose(std::move(batch.command)), std::move(batch.receipts), batch.bytes));
+  for (auto& [name, batch] : std::exchange(enqueues_, {})) {
+    proto::QueueName queue = batch.command.queue();
+    auto proposed = broker_.groups.propose(std::move(batch.command));
+    tasks_.spawn(await_enqueue(std::move(queue), std::move(proposed), std::move(batch.receipts), batch.bytes));
+  }
   for (Settle& batch : std::exchange(settles_, {}))
     tasks_.spawn(await_other(batch.holder->propose(std::move(batch.command))));
 }
@@ -99,9 +101,10 @@ void Sender::send(Holder& holder, proto::Command command) {
   tasks_.spawn(await_other(holder.propose(std::move(command))));
 }
 
-Task<void> Sender::await_enqueue(Task<Result<proto::Outcome>> proposed, std::vector<std::shared_ptr<Receipt>> receipts,
-                                 size_t bytes) {
+Task<void> Sender::await_enqueue(proto::QueueName queue, Task<Result<proto::Outcome>> proposed,
+                                 std::vector<std::shared_ptr<Receipt>> receipts, size_t bytes) {
   const auto complete = [&](const proto::Outcome& outcome) {
+    if (outcome.missing()) broker_.discards.note(Discard::unroutable, queue.vhost(), queue.name(), receipts.size());
     for (const uint32_t index : outcome.refused()) receipts.at(index)->is_refused = true;
     for (const auto& receipt : std::exchange(receipts, {})) {
       receipt->is_routed |= !outcome.missing();

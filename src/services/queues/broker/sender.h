@@ -62,8 +62,8 @@ class Sender {
     proto::Command command;
   };
 
-  Task<void> await_enqueue(Task<Result<proto::Outcome>> proposed, std::vector<std::shared_ptr<Receipt>> receipts,
-                           size_t bytes);
+  Task<void> await_enqueue(proto::QueueName queue, Task<Result<proto::Outcome>> proposed,
+                           std::vector<std::shared_ptr<Receipt>> receipts, size_t bytes);
   Task<Result<proto::Outcome>> propose_large(proto::QueueName queue, BytesView message, BytesView body,
                                              LengthExemption exemption);
   Task<void> await_other(Task<Result<proto::Outcome>> proposed);

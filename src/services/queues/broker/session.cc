@@ -439,6 +439,7 @@ Task<Status> Session::publish(const Publication& publication, std::shared_ptr<Re
   CO_TRY_STATUS(co_await check_publish(publication));
   CO_TRY(const Routing routing, routing_of(publication));
   ++broker_.published;
+  if (routing.targets.empty()) broker_.discards.note(Discard::unroutable, vhost(), publication.exchange);
   for (const auto& [name, id] : routing.targets) {
     if (id == 0 && DirectReplies::is_address(name)) {
       broker_.direct_replies.send(name, publication.message);

@@ -105,6 +105,7 @@ class QueueService final : public Service, public UserPrograms, public NodeData 
     page.counter("asterism_queues_published_total", "Messages that clients of this node have published.",
                  broker_.published);
     page.counter("asterism_queues_delivered_total", "Messages that clients of this node have got.", broker_.delivered);
+    broker_.discards.report(page);
     page.gauge("asterism_queues_memory_bytes", "Messages on their way through this node.", broker_.memory.used());
   }
 

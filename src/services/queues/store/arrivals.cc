@@ -74,7 +74,11 @@ Status Queues::admit(Queue& queue, const proto::Command::Enqueue& command, int i
   const bool is_refused = refuses_overflow(policy) && !passes_through && !command.is_admitted() &&
                           exceeds_length(policy, queue.state, 1, message.body_bytes());
   if (is_refused) outcome.add_refused(index);
-  if (is_refused && policy.overflow() == proto::Policy::REJECT_PUBLISH) return {};
+  if (is_refused && policy.overflow() == proto::Policy::REJECT_PUBLISH) {
+    // A dead letter has no publisher who learns of the refusal.
+    if (command.is_dead_letter()) effects_.note_discard(Discard::dead_letter, queue.definition.queue(), 1);
+    return {};
+  }
 
   if (message.is_large()) TRY_STATUS(adopt_body(message));
   int64_t arrival_us = effects_.time().us;
@@ -91,7 +95,7 @@ Status Queues::admit(Queue& queue, const proto::Command::Enqueue& command, int i
     proto::Place place = lane_for(queue, message);
     place.set_sequence(first_refused_sequence + records_.head().errands_end());
     TRY_STATUS(add_message(queue.id(), place, message, std::move(value)));
-    return dead_letter(queue, place, "maxlen");
+    return dead_letter(queue, place, Discard::maxlen);
   }
   queue.state.set_published(queue.state.published() + 1);
   TRY(const bool is_delayed, delay(queue, message, value));

@@ -9,6 +9,8 @@
 namespace asterism::queues {
 
 constexpr Duration parked_retry = 1s;
+/// As the header x-death names the first values of Discard.
+constexpr BytesView death_reasons[] = {"expired", "maxlen", "rejected", "delivery_limit"};
 
 /// Delivers, expires and drops messages at the front.
 Status Queues::advance(Queue& queue) {
@@ -20,7 +22,7 @@ Status Queues::advance(Queue& queue) {
       const ConsumerId to = id_of(*consumer);
       TRY(const std::optional<Front> taken,
           consumer->selector().empty() ? Result<std::optional<Front>>(pop(queue)) : select(queue, to));
-      if (taken) TRY_STATUS(has_expired(*taken) ? drop(queue, *taken, "expired") : deliver(queue, *taken, to));
+      if (taken) TRY_STATUS(has_expired(*taken) ? drop(queue, *taken, Discard::expired) : deliver(queue, *taken, to));
       continue;
     }
     const bool expires_now = front->expiry_us == effects_.time().us;
@@ -28,7 +30,7 @@ Status Queues::advance(Queue& queue) {
         queue.policy().overflow() == proto::Policy::DROP_HEAD && exceeds_length(queue.policy(), queue.state, 0, 0);
     if (!expires_now && !is_too_long) return {};
     TRY(const Front dropped, pop(queue));
-    TRY_STATUS(drop(queue, dropped, expires_now ? "expired" : "maxlen"));
+    TRY_STATUS(drop(queue, dropped, expires_now ? Discard::expired : Discard::maxlen));
   }
 }
 
@@ -166,7 +168,7 @@ Status Queues::end_delivery(Queue& queue, const proto::Held& held, Settlement ki
              !queue.policy().redrive_queue().empty()) {
     TRY_STATUS(redrive(queue, held.place(), queue.policy().redrive_queue(), held.failures() + 1));
   } else if (kind == Settle::REJECT) {
-    TRY_STATUS(dead_letter(queue, held.place(), "rejected"));
+    TRY_STATUS(dead_letter(queue, held.place(), Discard::rejected));
   } else {
     TRY_STATUS(requeue(queue, held, kind));
   }
@@ -178,7 +180,7 @@ Status Queues::requeue(Queue& queue, const proto::Held& held, Settlement kind) {
   const bool is_unseen = kind == proto::Command::Settle::UNSEEN;
   if (is_unseen) queue.state.set_delivered(queue.state.delivered() - 1);
   if (queue.policy().has_delivery_limit() && failures > queue.policy().delivery_limit())
-    return dead_letter(queue, held.place(), "delivery_limit");
+    return dead_letter(queue, held.place(), Discard::delivery_limit);
   if (failures >= poison_returns) TRY_STATUS(note_poison(queue, held.place(), failures));
   count_ready(queue, +1, held.body_bytes());
   const Past past{.failures = failures,
@@ -190,15 +192,18 @@ Status Queues::requeue(Queue& queue, const proto::Held& held, Settlement kind) {
 }
 
 /// For a message that is taken off.
-Status Queues::drop(Queue& queue, const Front& front, std::string_view reason) {
+Status Queues::drop(Queue& queue, const Front& front, Discard reason) {
   TRY_STATUS(dead_letter(queue, front.place, reason));
   return end_offer(queue, front.group);
 }
 
-Status Queues::dead_letter(Queue& queue, const proto::Place& place, std::string_view reason) {
+Status Queues::dead_letter(Queue& queue, const proto::Place& place, Discard reason) {
   const proto::Policy& policy = queue.policy();
-  const bool goes_to_expiry_queue = reason == "expired" && !policy.expiry_queue().empty();
-  if (!goes_to_expiry_queue && !policy.has_dead_letter_exchange()) return erase_message(queue.id(), place);
+  const bool goes_to_expiry_queue = reason == Discard::expired && !policy.expiry_queue().empty();
+  if (!goes_to_expiry_queue && !policy.has_dead_letter_exchange()) {
+    effects_.note_discard(reason, queue.definition.queue(), 1);
+    return erase_message(queue.id(), place);
+  }
   proto::Errand errand = errand_for(queue, place, reason);
   if (goes_to_expiry_queue) {
     errand.set_routing_key(policy.expiry_queue());
@@ -211,17 +216,18 @@ Status Queues::dead_letter(Queue& queue, const proto::Place& place, std::string_
 
 Status Queues::redrive(const Queue& queue, const proto::Place& place, const Bytes& target, uint64_t deliveries) {
   // Only a rejected message may come back to a queue in which it has died.
-  proto::Errand errand = errand_for(queue, place, "rejected");
+  proto::Errand errand = errand_for(queue, place, Discard::rejected);
   errand.set_routing_key(target);
   errand.set_deliveries(deliveries);
   return add_errand(errand);
 }
 
-proto::Errand Queues::errand_for(const Queue& queue, const proto::Place& place, std::string_view reason) const {
+proto::Errand Queues::errand_for(const Queue& queue, const proto::Place& place, Discard reason) const {
   proto::Errand errand;
   *errand.mutable_queue() = queue.definition.queue();
   *errand.mutable_place() = place;
-  errand.set_reason(Bytes(reason));
+  ASSERT(std::to_underlying(reason) < std::size(death_reasons));
+  errand.set_reason(Bytes(death_reasons[std::to_underlying(reason)]));
   errand.set_time_us(effects_.time().us);
   return errand;
 }
@@ -248,6 +254,8 @@ Status Queues::forward(const proto::Command::Forward& step) {
   if (errand.forwarded_to() != step.forwarded_to()) return outdated();
   if (!step.has_target()) {
     records_.change_head().set_first_errand(step.errand() + 1);
+    if (errand.has_place() && errand.forwarded_to().empty())
+      effects_.note_discard(Discard::dead_letter, errand.queue(), 1);
     if (errand.has_place()) TRY_STATUS(erase_message(errand.queue().id(), errand.place()));
     return records_.erase(key::errand(step.errand()));
   }
@@ -270,6 +278,7 @@ Status Queues::forward(const proto::Command::Forward& step) {
     arrival.mutable_enqueue()->set_large_body(message.large_body_id);
   }
   arrival.mutable_enqueue()->add_messages(message.encode());
+  arrival.mutable_enqueue()->set_is_dead_letter(effects_.level() >= marked_dead_letters_feature_level);
   const std::optional<uint32_t> group = step.has_group() ? std::optional(step.group()) : std::nullopt;
   if (!defects_.has(defect::drop_dead_letters))
     TRY_STATUS(step.may_park() ? send_or_park(arrival, step.group()) : effects_.send(arrival, group));

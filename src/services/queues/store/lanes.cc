@@ -157,7 +157,7 @@ Result<const Front*> Queues::unexpired_front(Queue& queue) {
     TRY(const Front* front, front_of(queue));
     if (front == nullptr || !has_expired(*front)) return front;
     TRY(const Front expired, pop(queue));
-    TRY_STATUS(drop(queue, expired, "expired"));
+    TRY_STATUS(drop(queue, expired, Discard::expired));
   }
 }
 

@@ -100,6 +100,7 @@ Status Queues::take_kind(const proto::Command& command, proto::Outcome& outcome)
   }
   TRY(const uint64_t id, records_.id_of(command.queue()));
   outcome.set_missing(id == 0);
+  if (id == 0 && command.enqueue().is_dead_letter()) effects_.note_discard(Discard::dead_letter, command.queue(), 1);
   if (id == 0 && (command.has_enqueue() || command.has_delete_queue())) return {};
   if (id == 0) return no_such("queue", command.queue().name(), command.queue().vhost());
   TRY(Queue * queue, records_.change_queue(id));
@@ -127,7 +128,7 @@ Status Queues::take_for_queue(const proto::Command& command, Queue& queue, proto
       return delete_if(queue, command.delete_queue());
     case Command::kPurge:
       describe_into(queue, outcome);
-      return purge(queue);
+      return purge(queue, Discard::purged);
     case Command::kConsume: {
       proto::Consumer consumer = command.consume();
       consumer.set_holder(command.holder());
@@ -243,7 +244,7 @@ Status Queues::delete_queue(Queue& queue) {
     news.set_consumer(id.number);
     TRY_STATUS(add_held(id.holder, news));
   }
-  TRY_STATUS(purge(queue));
+  TRY_STATUS(purge(queue, Discard::queue_deleted));
   if (const uint64_t holder = queue.definition.holder(); holder != 0)
     TRY_STATUS(records_.erase(key::of(key::holder_queues, {holder, queue.id()})));
   if (queue.state.has_timer_us()) TRY_STATUS(effects_.run_never(key::state(queue.id())));
@@ -255,9 +256,11 @@ Status Queues::delete_queue(Queue& queue) {
 }
 
 /// Delayed and leased messages go too.
-Status Queues::purge(Queue& queue) {
+Status Queues::purge(Queue& queue, Discard reason) {
   proto::QueueState& state = queue.state;
   if (state.ready() == 0 && !state.has_extras()) return {};
+  const uint64_t scheduled = count_in(state, proto::Schedule::DELAYED) + count_in(state, proto::Schedule::LEASES);
+  effects_.note_discard(reason, queue.definition.queue(), state.ready() + scheduled);
   proto::Command later;
   proto::Command::Sweep& all = *later.mutable_sweep();
   all.set_queue(queue.id());

@@ -5,6 +5,7 @@
 #include "engine/base/defects.h"
 #include "engine/base/time.h"
 #include "engine/cluster/feature_level.h"
+#include "services/queues/store/discard.h"
 #include "services/queues/store/records.h"
 
 namespace asterism::queues {
@@ -27,6 +28,8 @@ class Queues {
     virtual Status send(const proto::Command& command, std::optional<uint32_t> group) = 0;
     /// There is a new holder, errand, backlog or round of policies.
     virtual void call_caretaker() = 0;
+    /// Changes no replicated state.
+    virtual void note_discard(Discard reason, const proto::QueueName& queue, uint64_t messages) = 0;
 
    protected:
     ~Effects() = default;
@@ -62,7 +65,7 @@ class Queues {
   Status wake(Queue& queue);
   Status delete_if(Queue& queue, const proto::Command::Delete& conditions);
   Status delete_queue(Queue& queue);
-  Status purge(Queue& queue);
+  Status purge(Queue& queue, Discard reason);
   Status sweep(proto::Command::Sweep rest);
   Status sweep_extras(proto::Command::Sweep& rest);
   Status forget_delayed(BytesView at);
@@ -124,10 +127,10 @@ class Queues {
   Status settle(uint64_t holder, uint64_t delivery, Settlement kind);
   Status end_delivery(Queue& queue, const proto::Held& held, Settlement kind);
   Status requeue(Queue& queue, const proto::Held& held, Settlement kind);
-  Status drop(Queue& queue, const Front& front, std::string_view reason);
-  Status dead_letter(Queue& queue, const proto::Place& place, std::string_view reason);
+  Status drop(Queue& queue, const Front& front, Discard reason);
+  Status dead_letter(Queue& queue, const proto::Place& place, Discard reason);
   Status redrive(const Queue& queue, const proto::Place& place, const Bytes& target, uint64_t deliveries);
-  proto::Errand errand_for(const Queue& queue, const proto::Place& place, std::string_view reason) const;
+  proto::Errand errand_for(const Queue& queue, const proto::Place& place, Discard reason) const;
   Status erase_message(uint64_t queue, const proto::Place& place);
   Status add_errand(const proto::Errand& errand);
   Status forward(const proto::Command::Forward& step);

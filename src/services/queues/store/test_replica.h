@@ -39,6 +39,7 @@ class Replica : Queues::Effects {
   InMemoryMap map;
   std::optional<Queues> queues{std::in_place, map, static_cast<Effects&>(*this), Defects()};
   std::vector<proto::Command> sent;
+  std::map<Discard, uint64_t> discarded;
   std::optional<uint32_t> unreachable_group;  // its outbox is full
   size_t timers_run = 0;
   FeatureLevel feature_level = newest_feature_level;
@@ -69,6 +70,9 @@ class Replica : Queues::Effects {
     return {};
   }
   void call_caretaker() override {}
+  void note_discard(Discard reason, const proto::QueueName&, uint64_t messages) override {
+    discarded[reason] += messages;
+  }
 
   int64_t now_us_ = 1'000'000;
   std::map<Bytes, std::pair<int64_t, proto::Command>> timers_;
