@@ -9,7 +9,7 @@ import requests
 
 import aws
 from cluster import OTHER_PORT_OFFSET, Cluster, command, wait_until
-from queues import api, bodies, confirming, next_message, queue_command
+from queues import api, bodies, confirming, next_message, queue_command, ready, refusal
 
 
 def put_policy(cluster, name, pattern, definition, vhost="/", **more):
@@ -71,6 +71,54 @@ def test_a_policy_holds_for_existing_and_later_queues_until_it_is_deleted(cluste
     assert bodies(channel, "short-new") == [b"b", b"c", b"d"]
 
 
+def kept_letters(cluster, queue):
+    return api(cluster, "GET", "queues", "/", queue).json().get("messages_dlx")
+
+
+def reject_all(channel, queue, messages):
+    for body in messages:
+        channel.basic_publish("", queue, body)
+        channel.basic_reject(channel.basic_get(queue)[0].delivery_tag, requeue=False)
+
+
+def test_dead_letters_at_least_once_wait_for_room_and_fill_their_queue(cluster):
+    channel, messages = confirming(cluster), [b"%d" % number for number in range(10)]
+    channel.queue_declare("narrow", arguments={"x-max-length": 2, "x-overflow": "reject-publish"})
+    channel.queue_declare("careful", durable=True, arguments={"x-queue-type": "quorum", "x-max-length": 9})
+    safe = {"dead-letter-strategy": "at-least-once", "overflow": "reject-publish", "dead-letter-exchange": ""}
+    put_policy(cluster, "safe", "^careful$", {**safe, "dead-letter-routing-key": "narrow"})
+    reject_all(channel, "careful", messages[:2])
+    wait_until(lambda: ready(channel, "narrow") == 2, 10, "the first letters")
+    reject_all(channel, "careful", messages[2:])
+    channel.basic_publish("", "careful", "fits")
+    with pytest.raises(pika.exceptions.NackError):
+        channel.basic_publish("", "careful", "too many")
+    assert (kept_letters(cluster, "careful"), ready(channel, "narrow")) == (8, 2)
+    assert [next_message(channel, "narrow")[2] for _ in messages] == messages
+    assert kept_letters(cluster, "careful") == 0 and bodies(channel, "narrow") == []
+
+
+def test_dead_letters_at_least_once_wait_for_a_route_while_nodes_restart(tmp_path):
+    with Cluster(tmp_path / "data", port_offset=OTHER_PORT_OFFSET) as cluster:
+        channel = confirming(cluster)
+        channel.queue_declare("work", arguments={"x-dead-letter-strategy": "at-least-once"})
+        put_policy(cluster, "dead", "^work$", {"dead-letter-exchange": "mistyped"})
+        reject_all(channel, "work", "abc")
+        wait_until(lambda: any("routes them to no queue" in cluster.log(node) for node in range(3)), 10, "the warning")
+    with cluster:
+        channel = confirming(cluster)
+        for name in "first", "second":
+            channel.queue_declare(name)
+            channel.queue_bind(name, "amq.fanout")
+        put_policy(cluster, "dead", "^work$", {"dead-letter-exchange": "amq.fanout"})
+        for name in "first", "second":
+            letters = [next_message(channel, name) for _ in range(3)]
+            assert [(method.exchange, body) for method, _, body in letters] == [("amq.fanout", b"%c" % each) for each in b"abc"]
+        assert command("verify", "--data", cluster.data).returncode == 0
+        mistyped = {"x-dead-letter-strategy": "at_least_once"}
+        assert refusal(channel, lambda it: it.queue_declare("other", arguments=mistyped))[0] == 406
+
+
 def test_the_command_sets_an_alternate_exchange(cluster):
     channel = confirming(cluster, 1)
     channel.exchange_declare("routed")
@@ -99,7 +147,8 @@ def test_a_change_by_sqs_keeps_the_policy(cluster):
 
 
 @pytest.mark.parametrize("pattern, definition, reason", [
-    ("(a)\\1", {"max-length": 1}, "pattern"), ("", {"max-lenght": 1}, "max-lenght"), ("", {"overflow": "spill"}, "drop-head")])
+    ("(a)\\1", {"max-length": 1}, "pattern"), ("", {"max-lenght": 1}, "max-lenght"), ("", {"overflow": "spill"}, "drop-head"),
+    ("", {"dead-letter-strategy": "once"}, "at-least-once")])
 def test_a_bad_policy_is_refused(cluster, pattern, definition, reason):
     answer = put_policy(cluster, "bad", pattern, definition)
     assert answer.status_code == 400 and reason in answer.json()["reason"]

@@ -22,6 +22,8 @@ inline constexpr FeatureLevel atomic_commits_feature_level = 18, large_bodies_fe
 inline constexpr FeatureLevel openwire_feature_level = 18;
 /// Enqueue.is_dead_letter.
 inline constexpr FeatureLevel marked_dead_letters_feature_level = 19;
+/// A queue with the dead-letter strategy at-least-once keeps its dead letters until their targets take them.
+inline constexpr FeatureLevel kept_letters_feature_level = 19;
 
 namespace method {
 inline constexpr uint16_t groups = 700;

@@ -9,6 +9,7 @@
 #include "engine/base/utf8.h"
 #include "front/http/http_message.h"
 #include "services/queues/limits.h"
+#include "services/queues/store/policy.h"
 #include "services/queues/store/records.h"
 
 namespace asterism::queues {
@@ -92,7 +93,9 @@ json::object queue_json(const proto::QueueInfo& queue, bool with_state) {
   object["effective_policy_definition"] = arguments_json(definition.policy_definition());
   object["exclusive"] = definition.owner() != 0;
   object["state"] = queue.is_down() ? "down" : "running";
-  object["messages"] = state.ready() + state.unacknowledged() + count_in(state, proto::Schedule::DELAYED);
+  object["messages"] =
+      state.ready() + state.unacknowledged() + count_in(state, proto::Schedule::DELAYED) + state.kept_letters();
+  object["messages_dlx"] = state.kept_letters();
   object["messages_delayed"] = count_in(state, proto::Schedule::DELAYED);
   object["messages_ready"] = state.ready();
   object["messages_unacknowledged"] = state.unacknowledged();
@@ -138,6 +141,7 @@ Result<proto::NamedPolicy> policy_in(Bytes name, const json::object& body) {
   policy.set_is_fallback(members.flag("fallback"));
   TRY(FieldTable definition, FieldTable::decode(members.table("definition")));
   TRY_STATUS(members.status);
+  TRY_STATUS(check_dead_letter_strategy(definition.find("dead-letter-strategy")));
   definition.sort();
   policy.set_definition(definition.encode());
   const json::value* pattern = body.if_contains("pattern");

@@ -9,6 +9,7 @@
 #include "services/queues/broker/clients.h"
 #include "services/queues/broker/direct_replies.h"
 #include "services/queues/broker/holder.h"
+#include "services/queues/broker/letter_forwarder.h"
 #include "services/queues/broker/policy_keeper.h"
 
 namespace asterism::queues {
@@ -18,6 +19,7 @@ struct Broker {
   explicit Broker(ServiceContext with) : context(std::move(with)) {}
   void stop() {
     caretaker.stop();
+    letter_forwarder.stop();
     policy_keeper.stop();
     holders.stop();
   }
@@ -42,6 +44,7 @@ struct Broker {
   DirectReplies direct_replies{context.member, discards};
   Clients clients{context.member};
   Caretaker caretaker{context.member, groups, exchanges};
+  LetterForwarder letter_forwarder{context.member, groups, exchanges};
   PolicyKeeper policy_keeper{context.member, groups, exchanges};
   std::map<std::string, uint16_t> ports;  // on which this node listens, by their names
   // By clients of this node.

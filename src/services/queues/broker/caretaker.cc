@@ -1,7 +1,5 @@
 #include "services/queues/broker/caretaker.h"
 
-#include "services/queues/routing/route.h"
-
 namespace asterism::queues {
 
 namespace {
@@ -12,7 +10,6 @@ constexpr Duration down_before_drop = 1500ms;
 constexpr Duration errands_checked_every = 200ms;
 constexpr Duration backlog_checked_every = 1s;
 constexpr uint64_t reclaimed_bytes_least = 32 << 20;
-constexpr size_t round_commands_max = 512, round_bytes_wanted = 4 << 20;
 
 proto::Command forwarding(uint64_t errand, const Bytes& forwarded_to) {
   proto::Command command;
@@ -165,44 +162,22 @@ Result<Caretaker::Round> Caretaker::plan_round(const Records& records, uint64_t 
 /// As in RabbitMQ, a dead letter that no queue takes is deleted.
 Status Caretaker::plan_dead_letter(const Records& records, uint64_t number, const proto::Errand& errand,
                                    Round& round) const {
-  TRY(const Bytes value, records.messages().get(Messages::Position::of(errand.queue().id(), errand.place())));
-  TRY(const Message message, Message::decode(StoredMessage::in(value).encoded));
-  TRY(Properties properties, Properties::decode(message.properties));
-  note_death(message,
-             {.queue = errand.queue().name(),
-              .reason = errand.reason(),
-              .time_s = static_cast<uint64_t>(errand.time_us() / 1'000'000),
-              .replaces_routing_keys = errand.has_routing_key()},
-             properties);
-  Targets targets;
-  std::set<Bytes> delayed;
-  const auto keys = properties.routing_keys(errand.has_routing_key() ? errand.routing_key() : message.routing_key);
-  if (const auto host = exchanges_.topology().vhost(errand.queue().vhost()); host && keys)
-    targets = route(**host, errand.exchange(), *keys, &*properties.headers, StoredMessage::in(value).encoded, &delayed);
-
-  const Bytes encoded = properties.encode();
-  const std::optional<int64_t> delay_ms = take_delay_ms(properties);
+  TRY(const auto route, DeadLetterRoute::of(exchanges_.topology(), records, errand));
   const bool may_park = member_.cluster.level() >= waiting_copies_feature_level;
   Bytes forwarded_to = errand.forwarded_to();
-  for (auto target = targets.upper_bound(forwarded_to); target != targets.end(); ++target) {
-    if (would_circle(properties, target->first)) continue;
+  for (const auto& [name, id] : route.targets()) {
     if (round.is_full()) return {};
-    proto::Command& step = round.commands.emplace_back(forwarding(number, forwarded_to));
-    *step.mutable_forward()->mutable_target() = queue_name(errand.queue().vhost(), target->first, target->second);
-    step.mutable_forward()->set_may_park(may_park);
-    if (may_park || exchanges_.topology().local_queue(step.forward().target()) != nullptr)
-      step.mutable_forward()->set_group(groups_.group_of(step.forward().target()));
-    const bool is_delayed = delay_ms && delayed.contains(target->first);
-    step.mutable_forward()->set_properties(is_delayed ? properties.encode() : encoded);
-    if (is_delayed) step.mutable_forward()->set_due_us(errand.time_us() + *delay_ms * 1000);
-    forwarded_to = target->first;
-    round.bytes += value.size() + message.large_body_bytes;
+    const proto::QueueName target = queue_name(errand.queue().vhost(), name, id);
+    proto::Command::Forward& step = *round.commands.emplace_back(forwarding(number, forwarded_to)).mutable_forward();
+    route.aim(step, target);
+    step.set_may_park(may_park);
+    if (may_park || exchanges_.topology().local_queue(target) != nullptr) step.set_group(groups_.group_of(target));
+    forwarded_to = name;
+    round.bytes += route.bytes();
   }
   round.commands.push_back(forwarding(number, forwarded_to));
-  round.bytes += value.size();
+  round.bytes += route.bytes();
   return {};
 }
-
-bool Caretaker::Round::is_full() const { return commands.size() >= round_commands_max || bytes >= round_bytes_wanted; }
 
 }  // namespace asterism::queues

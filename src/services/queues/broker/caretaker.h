@@ -2,6 +2,7 @@
 // dead letters, and unbinds deleted queues. Every node frees the disk of a backlog that has gone.
 #pragma once
 
+#include "services/queues/broker/dead_letter_route.h"
 #include "services/queues/broker/exchanges.h"
 #include "services/queues/broker/groups.h"
 
@@ -20,12 +21,8 @@ class Caretaker {
     uint64_t holder = 0;
   };
   /// The commands that the first errands of a group need, or a queue that must be unbound before.
-  struct Round {
-    std::vector<proto::Command> commands{};
-    size_t bytes = 0;
+  struct Round : ForwardingRound {
     std::optional<proto::QueueName> to_unbind{};
-
-    bool is_full() const;
   };
 
   Task<void> watch_holders();

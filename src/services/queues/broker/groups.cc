@@ -183,19 +183,21 @@ Task<Result<proto::Answer>> QueueGroups::ask(uint32_t group, proto::Question que
   co_return parsed<proto::Answer>(answer ? BytesView(*answer) : "");
 }
 
-Task<Status> QueueGroups::await_dead_letters(uint32_t group) {
-  const auto is_up = [this](uint32_t target) { return check_home(target).has_value(); };
+Task<Status> QueueGroups::await_dead_letters(uint32_t group, std::optional<uint32_t> only_to) {
+  const auto is_awaited = [this, only_to](uint32_t target) {
+    return only_to.value_or(target) == target && check_home(target).has_value();
+  };
   const Instant deadline = member_.ports.executor.now() + request_limit;
   proto::Question question;
   question.set_head(true);
   while (true) {
     CO_TRY(const proto::Answer answer, co_await ask(group, question, deadline));
-    if (std::ranges::none_of(answer.parked_for(), is_up)) break;
+    if (std::ranges::none_of(answer.parked_for(), is_awaited)) break;
     if (member_.ports.executor.now() >= deadline)
       co_return fail(ErrorCode::timeout, "dead letters wait for their queues");
     co_await sleep_for(parking_poll);
   }
-  co_return co_await set_.await_hand_overs(group, is_up, deadline);
+  co_return co_await set_.await_hand_overs(group, is_awaited, deadline);
 }
 
 Task<Result<proto::QueueInfo>> QueueGroups::describe(proto::QueueName queue) {

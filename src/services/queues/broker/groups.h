@@ -37,7 +37,7 @@ class QueueGroups {
   uint64_t backlog_bytes() const;
   /// While this holds, the node takes no messages, so that the store can still compact and consumers can make room.
   bool lacks_disk() const;
-  /// Woken when a replica on this node has a new holder, errand, backlog or round of policies.
+  /// Woken when a replica on this node has a new holder, errand, kept letter, backlog or round of policies.
   WaitQueue& caretaker_news() { return caretaker_news_; }
   /// Those that were used so far, but for those of nodes that are down. Errors: unavailable, timeout.
   Task<Result<std::vector<uint32_t>>> existing(Instant deadline);
@@ -57,8 +57,8 @@ class QueueGroups {
   Task<Result<std::optional<proto::Answer>>> wait(uint32_t group, proto::Question question, Bytes subject,
                                                   std::optional<Instant> deadline = {});
   /// Waits until the dead letters that have left the group's queues are in their targets, but for those whose node is
-  /// down. Errors: unsupported, timeout.
-  Task<Status> await_dead_letters(uint32_t group);
+  /// down. With `only_to`, for those to that group. Errors: unsupported, timeout.
+  Task<Status> await_dead_letters(uint32_t group, std::optional<uint32_t> only_to = {});
   Task<std::vector<std::string>> verify(Instant deadline) { return set_.verify(deadline); }
 
  private:

@@ -220,6 +220,9 @@ Result<proto::Definition> Session::prepare_queue(QueueDeclaration declaration) c
     wanted.set_node(broker_.context.self.value);
   }
   TRY(*wanted.mutable_policy(), policy_of(wanted.queue(), declaration.arguments));
+  TRY(const FieldTable arguments, FieldTable::decode(declaration.arguments));
+  const bool is_restored = declaration.is_resting;
+  if (!is_restored) TRY_STATUS(check_dead_letter_strategy(arguments.find("x-dead-letter-strategy")));
   wanted.set_arguments(std::move(declaration.arguments));
   if (wanted.policy().has_dead_letter_exchange()) {
     TRY_STATUS(check(Permission::read, queue_resources, declaration.name));

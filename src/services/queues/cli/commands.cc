@@ -130,6 +130,8 @@ Status show_queue(const QueueOptions& options) {
                          plural(integer_member(queue, "consumers"), "consumer")));
   if (const int64_t delayed = integer_member(queue, "messages_delayed"); delayed > 0)
     print_line(with_commas(delayed) + " delayed");
+  if (const int64_t kept = integer_member(queue, "messages_dlx"); kept > 0)
+    print_line(plural(with_commas(kept), "dead letter") + " waiting for a target");
   std::string nodes;
   for (const json::value& each : array_member(queue, "members"))
     nodes += " " + printable(std::string(each.as_string()));

@@ -109,6 +109,10 @@ class QueuesMove {
       line[fmt::format("left_{}", kind)] = count;
       if (count > 0) words += fmt::format(", {} {} left behind", with_commas(count), kind);
     }
+    if (left.dead_letters > 0) {
+      line["left_dead_letters"] = left.dead_letters;
+      words += fmt::format(", {} left behind", plural(with_commas(left.dead_letters), "dead letter"));
+    }
     tell(line, words);
   }
 
@@ -134,7 +138,7 @@ class QueuesMove {
   Task<Status> move_all(const std::vector<QueueFacts>& queues) {
     for (const QueueFacts& queue : queues) {
       if (signals_.first) break;
-      if (queue.ready + queue.unacknowledged + queue.delayed == 0) continue;
+      if (queue.ready + queue.unacknowledged + queue.delayed + queue.dead_letters == 0) continue;
       if (queue.is_exclusive)
         note(queue_words(queue) + " is left out: it is exclusive to its connection");
       else if (queue.is_stream)

@@ -24,6 +24,7 @@ QueueFacts QueueFacts::from(const boost::json::object& queue) {
   facts.ready_bytes = number(member("message_bytes_ready"));
   facts.unacknowledged = integer_member(queue, "messages_unacknowledged");
   facts.delayed = integer_member(queue, "messages_delayed");
+  facts.dead_letters = integer_member(queue, "messages_dlx");
   const bool is_quorum = member("type") == "quorum";
   // RabbitMQ's quorum queues take reject-publish-dlx for drop-head.
   const bool refuses =

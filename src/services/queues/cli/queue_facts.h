@@ -15,7 +15,7 @@ struct QueueFacts {
   std::string vhost{}, name{};
   /// Unlimited if the broker does not tell them.
   uint64_t ready = unlimited, ready_bytes = unlimited;
-  uint64_t unacknowledged = 0, delayed = 0;
+  uint64_t unacknowledged = 0, delayed = 0, dead_letters = 0;
   /// Beyond these the queue drops messages in silence. A limit at which it refuses messages does not count.
   uint64_t max_length = unlimited, max_bytes = unlimited, ttl_ms = unlimited;
   bool is_policy_known = true;

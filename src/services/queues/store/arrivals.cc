@@ -70,7 +70,7 @@ Status Queues::admit(Queue& queue, const proto::Command::Enqueue& command, int i
     TRY(*outcome.add_originals(), parsed<proto::Original>(*original));
     return {};
   }
-  const bool passes_through = queue.state.ready() == 0 && queue.next_consumer() != nullptr;
+  const bool passes_through = holds_no_backlog(queue.state) && queue.next_consumer() != nullptr;
   const bool is_refused = refuses_overflow(policy) && !passes_through && !command.is_admitted() &&
                           exceeds_length(policy, queue.state, 1, message.body_bytes());
   if (is_refused) outcome.add_refused(index);
@@ -95,7 +95,7 @@ Status Queues::admit(Queue& queue, const proto::Command::Enqueue& command, int i
     proto::Place place = lane_for(queue, message);
     place.set_sequence(first_refused_sequence + records_.head().errands_end());
     TRY_STATUS(add_message(queue.id(), place, message, std::move(value)));
-    return dead_letter(queue, place, Discard::maxlen);
+    return dead_letter(queue, place, message.body_bytes(), Discard::maxlen);
   }
   queue.state.set_published(queue.state.published() + 1);
   TRY(const bool is_delayed, delay(queue, message, value));

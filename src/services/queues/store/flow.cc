@@ -45,7 +45,7 @@ Status Queues::tend(Queue& queue) {
   if (!std::exchange(queue.receivers_know, can_receive) && can_receive) effects_.wake(key::state(queue.id()));
   const int64_t now_us = effects_.time().us;
   int64_t due_us = INT64_MAX;
-  if (queue.policy().has_expires_ms() && queue.consumers().empty()) {
+  if (queue.policy().has_expires_ms() && queue.consumers().empty() && queue.state.kept_letters() == 0) {
     due_us = queue.state.used_us() + static_cast<int64_t>(queue.policy().expires_ms()) * 1000;
     if (due_us <= now_us) return delete_queue(queue);
   }
@@ -168,7 +168,7 @@ Status Queues::end_delivery(Queue& queue, const proto::Held& held, Settlement ki
              !queue.policy().redrive_queue().empty()) {
     TRY_STATUS(redrive(queue, held.place(), queue.policy().redrive_queue(), held.failures() + 1));
   } else if (kind == Settle::REJECT) {
-    TRY_STATUS(dead_letter(queue, held.place(), Discard::rejected));
+    TRY_STATUS(dead_letter(queue, held.place(), held.body_bytes(), Discard::rejected));
   } else {
     TRY_STATUS(requeue(queue, held, kind));
   }
@@ -180,7 +180,7 @@ Status Queues::requeue(Queue& queue, const proto::Held& held, Settlement kind) {
   const bool is_unseen = kind == proto::Command::Settle::UNSEEN;
   if (is_unseen) queue.state.set_delivered(queue.state.delivered() - 1);
   if (queue.policy().has_delivery_limit() && failures > queue.policy().delivery_limit())
-    return dead_letter(queue, held.place(), Discard::delivery_limit);
+    return dead_letter(queue, held.place(), held.body_bytes(), Discard::delivery_limit);
   if (failures >= poison_returns) TRY_STATUS(note_poison(queue, held.place(), failures));
   count_ready(queue, +1, held.body_bytes());
   const Past past{.failures = failures,
@@ -193,25 +193,22 @@ Status Queues::requeue(Queue& queue, const proto::Held& held, Settlement kind) {
 
 /// For a message that is taken off.
 Status Queues::drop(Queue& queue, const Front& front, Discard reason) {
-  TRY_STATUS(dead_letter(queue, front.place, reason));
+  TRY_STATUS(dead_letter(queue, front.place, front.body_bytes, reason));
   return end_offer(queue, front.group);
 }
 
-Status Queues::dead_letter(Queue& queue, const proto::Place& place, Discard reason) {
-  const proto::Policy& policy = queue.policy();
-  const bool goes_to_expiry_queue = reason == Discard::expired && !policy.expiry_queue().empty();
-  if (!goes_to_expiry_queue && !policy.has_dead_letter_exchange()) {
+Status Queues::dead_letter(Queue& queue, const proto::Place& place, uint64_t body_bytes, Discard reason) {
+  proto::Errand errand = errand_for(queue, place, reason);
+  if (!address_dead_letter(queue.policy(), errand)) {
     effects_.note_discard(reason, queue.definition.queue(), 1);
     return erase_message(queue.id(), place);
   }
-  proto::Errand errand = errand_for(queue, place, reason);
-  if (goes_to_expiry_queue) {
-    errand.set_routing_key(policy.expiry_queue());
-  } else {
-    errand.set_exchange(policy.dead_letter_exchange());
-    if (policy.has_dead_letter_routing_key()) errand.set_routing_key(policy.dead_letter_routing_key());
-  }
-  return add_errand(errand);
+  // A queue that kept what its maximal length pushes out would have no maximal length.
+  const bool is_kept = effects_.level() >= kept_letters_feature_level && reason != Discard::maxlen &&
+                       keeps_dead_letters(queue.definition);
+  if (!is_kept) return add_errand(errand);
+  errand.set_body_bytes(body_bytes);
+  return keep_letter(queue, errand);
 }
 
 Status Queues::redrive(const Queue& queue, const proto::Place& place, const Bytes& target, uint64_t deliveries) {
@@ -247,6 +244,7 @@ Status Queues::add_errand(const proto::Errand& errand) {
 }
 
 Status Queues::forward(const proto::Command::Forward& step) {
+  if (step.keeper() != 0) return forward_kept(step);
   const proto::Head& head = records_.head();
   const auto outdated = [] { return fail(ErrorCode::wrong_epoch, "the errand is not at that step"); };
   if (step.errand() != head.first_errand() || step.errand() == head.errands_end()) return outdated();
@@ -259,6 +257,12 @@ Status Queues::forward(const proto::Command::Forward& step) {
     if (errand.has_place()) TRY_STATUS(erase_message(errand.queue().id(), errand.place()));
     return records_.erase(key::errand(step.errand()));
   }
+  TRY_STATUS(send_dead_letter(errand, step));
+  return records_.put(key::errand(step.errand()), errand.SerializeAsString());
+}
+
+/// Hands a copy over to the step's target, and notes that in the errand.
+Status Queues::send_dead_letter(proto::Errand& errand, const proto::Command::Forward& step) {
   TRY(const Bytes value, records_.messages().get(Messages::Position::of(errand.queue().id(), errand.place())));
   TRY(Message message, Message::decode(StoredMessage::in(value).encoded));
   message.exchange = errand.exchange();
@@ -279,11 +283,12 @@ Status Queues::forward(const proto::Command::Forward& step) {
   }
   arrival.mutable_enqueue()->add_messages(message.encode());
   arrival.mutable_enqueue()->set_is_dead_letter(effects_.level() >= marked_dead_letters_feature_level);
+  arrival.mutable_enqueue()->set_is_admitted(step.keeper() != 0);
   const std::optional<uint32_t> group = step.has_group() ? std::optional(step.group()) : std::nullopt;
   if (!defects_.has(defect::drop_dead_letters))
     TRY_STATUS(step.may_park() ? send_or_park(arrival, step.group()) : effects_.send(arrival, group));
   errand.set_forwarded_to(step.target().name());
-  return records_.put(key::errand(step.errand()), errand.SerializeAsString());
+  return {};
 }
 
 /// Commands that are parked already go first, so the target gets its dead letters in order.

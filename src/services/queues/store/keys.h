@@ -79,6 +79,8 @@ inline constexpr char original = 'o';
 inline constexpr char starved = 's';
 /// With its name: Attempt.
 inline constexpr char attempt = 'a';
+/// With a number and a place: the Errand of a dead letter that the queue keeps.
+inline constexpr char kept_letter = 'd';
 
 /// Consumer.
 inline Bytes consumers(uint64_t queue) { return of('c', {queue}); }
@@ -100,6 +102,8 @@ inline Bytes staged_part(uint64_t holder, uint64_t transaction, uint64_t number)
 }
 /// Errand.
 inline Bytes errand(uint64_t number) { return of('e', {number}); }
+/// With the id of a queue that keeps dead letters: nothing.
+inline constexpr char letter_keeper = 'y';
 /// Parking, while it has commands; each Command.
 inline Bytes parkings() { return of('q'); }
 inline Bytes parking(uint32_t group) { return of('q', {group}); }

@@ -135,8 +135,8 @@ bool exceeds_length(const proto::Policy& policy, const proto::QueueState& state,
   const uint64_t messages_max = std::max(policy.max_length(), state.restored_ready());
   const uint64_t bytes_max = std::max(policy.max_length_bytes(), state.restored_bytes());
   if (policy.overflow() != proto::Policy::DROP_HEAD) {
-    messages += state.reserved();
-    bytes += state.reserved_bytes();
+    messages += state.reserved() + state.kept_letters();
+    bytes += state.reserved_bytes() + state.kept_letter_bytes();
   }
   return (policy.has_max_length() && state.ready() + messages > messages_max) ||
          (policy.has_max_length_bytes() && state.ready_bytes() + bytes > bytes_max);
@@ -144,8 +144,35 @@ bool exceeds_length(const proto::Policy& policy, const proto::QueueState& state,
 
 bool has_room_for(const proto::QueueInfo& queue, uint64_t messages, uint64_t bytes) {
   const proto::Policy& policy = queue.definition().policy();
-  const bool may_pass_through = queue.state().ready() == 0 && queue.state().consumers() > 0;
+  const bool may_pass_through = holds_no_backlog(queue.state()) && queue.state().consumers() > 0;
   return !refuses_overflow(policy) || may_pass_through || !exceeds_length(policy, queue.state(), messages, bytes);
+}
+
+bool holds_no_backlog(const proto::QueueState& state) { return state.ready() == 0 && state.kept_letters() == 0; }
+
+bool keeps_dead_letters(const proto::Definition& queue) {
+  const FieldTable arguments = FieldTable::decode(queue.arguments()).value_or(FieldTable());
+  if (const Field* own = arguments.find("x-dead-letter-strategy")) return own->text() == "at-least-once";
+  const FieldTable of_policy = FieldTable::decode(queue.policy_definition()).value_or(FieldTable());
+  return of_policy.text("dead-letter-strategy") == "at-least-once";
+}
+
+Status check_dead_letter_strategy(const Field* strategy) {
+  if (strategy == nullptr || strategy->text() == "at-most-once" || strategy->text() == "at-least-once") return {};
+  return fail(ErrorCode::invalid_argument, "invalid 'dead-letter-strategy': it must be at-most-once or at-least-once");
+}
+
+bool address_dead_letter(const proto::Policy& policy, proto::Errand& errand) {
+  if (errand.reason() == "expired" && !policy.expiry_queue().empty()) {
+    errand.clear_exchange();
+    errand.set_routing_key(policy.expiry_queue());
+    return true;
+  }
+  if (!policy.has_dead_letter_exchange()) return false;
+  errand.set_exchange(policy.dead_letter_exchange());
+  errand.clear_routing_key();
+  if (policy.has_dead_letter_routing_key()) errand.set_routing_key(policy.dead_letter_routing_key());
+  return true;
 }
 
 Bytes type_named_in(BytesView arguments) {

@@ -24,6 +24,14 @@ bool refuses_overflow(const proto::Policy& policy);
 bool exceeds_length(const proto::Policy& policy, const proto::QueueState& state, uint64_t messages, uint64_t bytes);
 /// Whether the queue would take so many more, as far as that can be told before they are sent.
 bool has_room_for(const proto::QueueInfo& queue, uint64_t messages, uint64_t bytes);
+/// Whether neither ready messages nor kept dead letters take up the queue's length.
+bool holds_no_backlog(const proto::QueueState& state);
+/// Whether its argument, or else its policy, names the dead-letter strategy at-least-once.
+bool keeps_dead_letters(const proto::Definition& queue);
+/// For new arguments and policies, since stored ones may have any value. Null is allowed. Errors: invalid_argument.
+Status check_dead_letter_strategy(const Field* strategy);
+/// Sets the exchange and the routing key by the errand's reason. False, and no change, if the policy names no target.
+bool address_dead_letter(const proto::Policy& policy, proto::Errand& errand);
 /// The argument x-queue-type; empty if there is none.
 Bytes type_named_in(BytesView arguments);
 

@@ -4,6 +4,7 @@
 #include "services/queues/defects.h"
 #include "services/queues/limits.h"
 #include "services/queues/routing/topology.h"
+#include "services/queues/store/policy.h"
 
 namespace asterism::queues {
 
@@ -229,7 +230,7 @@ Status Queues::wake(Queue& queue) {
 Status Queues::delete_if(Queue& queue, const proto::Command::Delete& conditions) {
   if (conditions.if_unused() && !queue.consumers().empty())
     return refuse_queue(ErrorCode::invalid_argument, queue, "in use");
-  if (conditions.if_empty() && queue.state.ready() + count_in(queue.state, proto::Schedule::DELAYED) > 0)
+  if (conditions.if_empty() && (!holds_no_backlog(queue.state) || count_in(queue.state, proto::Schedule::DELAYED) > 0))
     return refuse_queue(ErrorCode::invalid_argument, queue, "not empty");
   return delete_queue(queue);
 }
@@ -255,7 +256,7 @@ Status Queues::delete_queue(Queue& queue) {
   return records_.erase_queue(queue);
 }
 
-/// Delayed and leased messages go too.
+/// Delayed and leased messages, and kept dead letters, go too.
 Status Queues::purge(Queue& queue, Discard reason) {
   proto::QueueState& state = queue.state;
   if (state.ready() == 0 && !state.has_extras()) return {};
@@ -265,7 +266,7 @@ Status Queues::purge(Queue& queue, Discard reason) {
   proto::Command::Sweep& all = *later.mutable_sweep();
   all.set_queue(queue.id());
   all.set_generation(state.generation());
-  all.set_body_bytes(state.ready_bytes() + state.delayed_bytes());
+  all.set_body_bytes(state.ready_bytes() + state.delayed_bytes() + state.kept_letter_bytes());
   *all.mutable_lanes() = state.lanes();
   for (proto::Lane& lane : *state.mutable_lanes()) {
     lane.set_head(lane.tail());
@@ -279,6 +280,9 @@ Status Queues::purge(Queue& queue, Discard reason) {
   state.set_has_extras(false);
   state.set_delayed_bytes(0);
   state.set_unsorted(0);
+  state.set_kept_letters(0);
+  state.set_kept_letter_bytes(0);
+  TRY_STATUS(records_.set_letter_keeper(queue.id(), false));
   state.set_sweeps(state.sweeps() + 1);
   queue.front.reset();
   return effects_.run_at(key::returned(all.queue(), all.generation()), effects_.time(), later);
@@ -328,6 +332,7 @@ Status Queues::sweep_extras(proto::Command::Sweep& rest) {
   for (const Bytes& at : keys) {
     const char kind = at[extras.size()];
     if (kind == key::lease || kind == key::waiting) TRY_STATUS(erase_message(rest.queue(), key::place_in(at)));
+    if (kind == key::kept_letter) TRY_STATUS(sweep_kept_letter(rest.queue(), at));
     if (kind == key::schedule && at[extras.size() + 1] == proto::Schedule::DELAYED) TRY_STATUS(forget_delayed(at));
     TRY_STATUS(records_.erase(at));
     rest.set_extras_from(at);

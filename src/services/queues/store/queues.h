@@ -26,7 +26,7 @@ class Queues {
     virtual Status run_never(BytesView name) = 0;
     /// To that group, or else to the one of the command's queue. Errors: overloaded.
     virtual Status send(const proto::Command& command, std::optional<uint32_t> group) = 0;
-    /// There is a new holder, errand, backlog or round of policies.
+    /// There is a new holder, errand, kept letter, backlog or round of policies.
     virtual void call_caretaker() = 0;
     /// Changes no replicated state.
     virtual void note_discard(Discard reason, const proto::QueueName& queue, uint64_t messages) = 0;
@@ -128,15 +128,21 @@ class Queues {
   Status end_delivery(Queue& queue, const proto::Held& held, Settlement kind);
   Status requeue(Queue& queue, const proto::Held& held, Settlement kind);
   Status drop(Queue& queue, const Front& front, Discard reason);
-  Status dead_letter(Queue& queue, const proto::Place& place, Discard reason);
+  Status dead_letter(Queue& queue, const proto::Place& place, uint64_t body_bytes, Discard reason);
   Status redrive(const Queue& queue, const proto::Place& place, const Bytes& target, uint64_t deliveries);
   proto::Errand errand_for(const Queue& queue, const proto::Place& place, Discard reason) const;
   Status erase_message(uint64_t queue, const proto::Place& place);
   Status add_errand(const proto::Errand& errand);
   Status forward(const proto::Command::Forward& step);
+  Status send_dead_letter(proto::Errand& errand, const proto::Command::Forward& step);
   Status send_or_park(const proto::Command& arrival, uint32_t group);
   Status send_parked(uint32_t group);
   Status send_parked_after(Duration pause, uint32_t group);
+
+  // kept_letters.cc: dead letters that wait for their targets.
+  Status keep_letter(Queue& queue, const proto::Errand& letter);
+  Status forward_kept(const proto::Command::Forward& step);
+  Status sweep_kept_letter(uint64_t queue, BytesView at);
 
   // transactions.cc
   Status stage(uint64_t holder, const proto::Command::Stage& command, proto::Outcome& outcome);

@@ -102,7 +102,17 @@ Status Records::load() {
   for (const auto& [at, value] : stored) {
     TRY(holders_[key::last_number(at)], parsed<proto::Holder>(value));
   }
-  return {};
+  letter_keepers_.clear();
+  return scan(key::of(key::letter_keeper), "", [this](BytesView at, BytesView) {
+    letter_keepers_.insert(key::last_number(at));
+    return true;
+  });
+}
+
+Status Records::set_letter_keeper(uint64_t queue, bool keeps_letters) {
+  const Bytes at = key::of(key::letter_keeper, {queue});
+  if (keeps_letters) return letter_keepers_.insert(queue).second ? add(at, "") : Status();
+  return letter_keepers_.erase(queue) > 0 ? erase(at) : Status();
 }
 
 proto::Head& Records::change_head() {

@@ -107,6 +107,10 @@ class Records {
   void add_holder(uint64_t id, uint32_t node);
   Status erase_holder(uint64_t id);
 
+  /// The ids of the queues whose QueueState.kept_letters is not 0.
+  const std::set<uint64_t>& letter_keepers() const { return letter_keepers_; }
+  Status set_letter_keeper(uint64_t queue, bool keeps_letters);
+
   /// 0 if there is no such queue.
   Result<uint64_t> id_of(const proto::QueueName& name) const;
   Result<proto::QueueInfo> describe(uint64_t id) const;
@@ -149,6 +153,7 @@ class Records {
   bool head_changed_ = false;
   std::map<uint64_t, proto::Holder> holders_;
   std::set<uint64_t> changed_holders_;
+  std::set<uint64_t> letter_keepers_;
   std::map<uint64_t, Queue> queues_;  // all with consumers that were used, and some others
   std::map<Bytes, uint64_t> ids_;     // of those, by key::name
   std::set<uint64_t> changed_queues_;

@@ -29,7 +29,7 @@ bool can_reserve(const Queue& queue, const Reservation& wanted) {
   const proto::Policy& policy = queue.policy();
   if (!refuses_overflow(policy) || !exceeds_length(policy, queue.state, wanted.messages, wanted.body_bytes))
     return true;
-  if (queue.state.ready() > 0) return false;  // the consumers are busy
+  if (!holds_no_backlog(queue.state)) return false;  // the consumers are busy
   uint64_t places = policy.has_max_length_bytes() ? 0 : policy.max_length();
   for (const auto& [id, consumer] : queue.consumers()) {
     if (!has_room(consumer)) continue;
