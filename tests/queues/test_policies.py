@@ -136,6 +136,28 @@ def test_the_command_sets_an_alternate_exchange(cluster):
         channel.basic_publish("routed", "nowhere", "lost", mandatory=True)
 
 
+def test_queues_get_the_default_type_of_their_virtual_host(cluster):
+    def types(vhost):
+        return {queue["name"]: (queue["type"], queue["policy"]) for queue in api(cluster, "GET", "queues", vhost).json()}
+
+    api(cluster, "PUT", "vhosts", "typed")
+    channel = confirming(cluster, 1, virtual_host="typed")
+    channel.queue_declare("earlier", durable=True)
+    assert api(cluster, "PUT", "vhosts", "typed", body={"default_queue_type": "quorum"}).status_code == 204
+    put_policy(cluster, "limit", "", {"delivery-limit": 3}, vhost="typed")
+    for name, durable in ("earlier", True), ("later", True), ("later", True), ("transient", False):
+        channel.queue_declare(name, durable=durable)
+    wanted = {"earlier": ("classic", None), "later": ("quorum", "limit"), "transient": ("classic", None)}
+    assert types("typed") == wanted
+
+    exported = api(cluster, "GET", "definitions", "typed").json()
+    del exported["vhosts"][0]["default_queue_type"]  # RabbitMQ's files may have it only in the metadata
+    exported["queues"].append({"name": "imported", "durable": True})
+    assert api(cluster, "POST", "definitions", "retyped", body=exported).status_code == 204
+    assert types("retyped") == {**wanted, "imported": ("quorum", "limit")}
+    assert api(cluster, "PUT", "vhosts", "typed", body={"default_queue_type": "stream"}).status_code == 400
+
+
 def test_a_change_by_sqs_keeps_the_policy(cluster):
     sqs = aws.client("sqs", cluster)
     url = sqs.create_queue(QueueName="by-sqs")["QueueUrl"]
@@ -162,6 +184,7 @@ def test_a_backup_has_the_policies(cluster, tmp_path):
     with Cluster(tmp_path / "other", nodes=1, port_offset=OTHER_PORT_OFFSET) as other:
         assert command("restore", tmp_path / "saved", "--data", other.data).returncode == 0
         assert api(other, "GET", "policies").json() == api(cluster, "GET", "policies").json()
+        assert api(other, "GET", "vhosts").json() == api(cluster, "GET", "vhosts").json()
         with pytest.raises(pika.exceptions.NackError):
             confirming(other).basic_publish("", "saved", "x")
 

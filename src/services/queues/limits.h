@@ -24,6 +24,8 @@ inline constexpr FeatureLevel openwire_feature_level = 18;
 inline constexpr FeatureLevel marked_dead_letters_feature_level = 19;
 /// A queue with the dead-letter strategy at-least-once keeps its dead letters until their targets take them.
 inline constexpr FeatureLevel kept_letters_feature_level = 19;
+/// TopologyChange.set_default_queue_type.
+inline constexpr FeatureLevel default_type_feature_level = 19;
 
 namespace method {
 inline constexpr uint16_t groups = 700;

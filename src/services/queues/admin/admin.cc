@@ -59,6 +59,15 @@ Task<Result<json::array>> messages_json(Session& session, const Session::Got& go
   co_return messages;
 }
 
+/// A queue without a type would get the default type of its virtual host from an import.
+json::object exported_queue(const proto::QueueInfo& queue, const Topology& topology) {
+  json::object exported = queue_json(queue, false);
+  const Result<const VirtualHost*> host = topology.vhost(queue.definition().queue().vhost());
+  if (host && !(*host)->default_queue_type.empty())
+    exported["arguments"].as_object().emplace("x-queue-type", "classic");
+  return exported;
+}
+
 /// A queue that drops its head would lose messages to a move. After one that does not fit, none does.
 bool count_if_room(proto::QueueInfo& target, const proto::Delivery& delivery) {
   proto::QueueState& state = *target.mutable_state();
@@ -77,7 +86,7 @@ Task<Status> Admin::refresh(BytesView vhost) {
 
 Status Admin::check_superuser() const {
   if (is_superuser()) return {};
-  return fail(ErrorCode::unauthorized, "only a superuser adds and deletes virtual hosts");
+  return fail(ErrorCode::unauthorized, "only a superuser adds, changes and deletes virtual hosts");
 }
 
 Task<Result<std::vector<proto::QueueInfo>>> Admin::queues(Bytes vhost) {
@@ -150,11 +159,14 @@ Status Admin::check_new_vhost(BytesView name) const {
   return {};
 }
 
-Task<Status> Admin::add_vhost(Bytes name) {
+Task<Status> Admin::add_vhost(Bytes name, std::optional<Bytes> default_queue_type) {
   CO_TRY_STATUS(check_new_vhost(name));
   proto::TopologyChange change;
   change.set_vhost(std::move(name));
   change.set_add_vhost(true);
+  CO_TRY_STATUS(co_await broker_.exchanges.change(change));
+  if (!default_queue_type) co_return Status();
+  change.set_set_default_queue_type(std::move(*default_queue_type));
   co_return co_await broker_.exchanges.change(std::move(change));
 }
 
@@ -184,7 +196,8 @@ Result<QueueDeclaration> queue_from_json(Bytes name, const json::object& body) {
   QueueDeclaration declaration{.name = std::move(name),
                                .durable = members.flag("durable"),
                                .auto_delete = members.flag("auto_delete"),
-                               .arguments = members.table("arguments")};
+                               .arguments = members.table("arguments"),
+                               .takes_default_type = true};
   TRY_STATUS(members.status);
   if (declaration.name.empty()) return fail(ErrorCode::invalid_argument, "a queue needs a name");
   return declaration;
@@ -358,11 +371,11 @@ Task<Result<json::object>> Admin::definitions(Bytes vhost) {
   std::set<Bytes> exclusive;
   for (const auto& [name, host] : topology().vhosts())
     if ((vhost.empty() || vhost == name) && may_see(queue_resources, name, ""))
-      hosts.push_back(json::object{{"name", name}});
+      hosts.push_back(vhost_json(name, host.default_queue_type));
   for (const proto::QueueInfo& each : all) {
     if (each.is_down())
       CO_TRY_STATUS(co_await queue(each.definition().queue().vhost(), each.definition().queue().name()));
-    if (each.definition().owner() == 0) lasting.push_back(queue_json(each, false));
+    if (each.definition().owner() == 0) lasting.push_back(exported_queue(each, topology()));
     if (each.definition().owner() != 0) exclusive.insert(key::name(each.definition().queue()));
   }
   for (json::value& each : exchanges(vhost))

@@ -51,7 +51,8 @@ class Admin {
 
   /// For superusers.
   Status check_new_vhost(BytesView name) const;
-  Task<Status> add_vhost(Bytes name);
+  /// It may exist. Without `default_queue_type` it keeps the one that it has.
+  Task<Status> add_vhost(Bytes name, std::optional<Bytes> default_queue_type = {});
   Task<Status> delete_vhost(Bytes name);
   Task<Status> declare_queue(Bytes vhost, Bytes name, const json::object& body);
   Task<Status> declare_exchange(Bytes vhost, Bytes name, const json::object& body);

@@ -135,6 +135,7 @@ Task<Status> QueueBackup::save(std::string, BackupWriter& out) {
   for (const auto& [name, host] : admin_.topology().vhosts()) {
     proto::VhostSnapshot snapshot;
     snapshot.set_name(name);
+    snapshot.set_default_queue_type(host.default_queue_type);
     for (const auto& [each, exchange] : host.exchanges) *snapshot.add_exchanges() = exchange.definition;
     for (const Binding& binding : host.bindings)
       if (binding.to_exchange || saved.contains(key::name(queue_name(name, binding.destination))))
@@ -353,7 +354,9 @@ Task<Status> QueueBackup::restore_policies(const proto::VhostSnapshot& saved, bo
 }
 
 Task<Status> QueueBackup::restore_vhost(proto::VhostSnapshot saved, bool replace) {
-  CO_TRY_STATUS(co_await admin_.add_vhost(saved.name()));
+  const bool sets_type = replace || !saved.default_queue_type().empty();
+  CO_TRY_STATUS(
+      co_await admin_.add_vhost(saved.name(), sets_type ? std::optional(saved.default_queue_type()) : std::nullopt));
   Session session = admin_.session_in(saved.name());
   for (const proto::Exchange& exchange : saved.exchanges()) {
     if (exchange.name().empty() || exchange.name().starts_with("amq.")) continue;

@@ -156,11 +156,24 @@ class ImportPlanner {
 
   Status add_vhost(const json::object& item) {
     if (options_.vhost.empty()) vhost_ = name_in(item);
-    if (trial_.vhost(vhost_)) return {};
+    if (!trial_.vhost(vhost_)) {
+      TRY_STATUS(admin_.check_new_vhost(vhost_));
+      TopologyStep step;
+      step.change.set_add_vhost(true);
+      step.undo.set_delete_vhost(true);
+      TRY_STATUS(add_step(std::move(step), plan.before_queues));
+    }
+    return set_default_queue_type(item);
+  }
+
+  Status set_default_queue_type(const json::object& item) {
+    TRY(const std::optional<Bytes> type, default_queue_type_in(item));
+    TRY(const VirtualHost* host, trial_.vhost(vhost_));
+    if (!type || *type == host->default_queue_type) return {};
     TRY_STATUS(admin_.check_new_vhost(vhost_));
     TopologyStep step;
-    step.change.set_add_vhost(true);
-    step.undo.set_delete_vhost(true);
+    step.change.set_set_default_queue_type(*type);
+    step.undo.set_set_default_queue_type(host->default_queue_type);
     return add_step(std::move(step), plan.before_queues);
   }
 

@@ -108,6 +108,29 @@ json::object queue_json(const proto::QueueInfo& queue, bool with_state) {
   return object;
 }
 
+/// Releases of RabbitMQ differ in where they read the type.
+json::object vhost_json(BytesView name, BytesView default_queue_type) {
+  json::object object;
+  object["name"] = name;
+  if (default_queue_type.empty()) return object;
+  object["default_queue_type"] = default_queue_type;
+  object["metadata"].emplace_object()["default_queue_type"] = default_queue_type;
+  return object;
+}
+
+Result<std::optional<Bytes>> default_queue_type_in(const json::object& vhost) {
+  const json::value* metadata = vhost.if_contains("metadata");
+  const bool has_metadata = metadata != nullptr && metadata->is_object();
+  JsonMembers members(vhost);
+  Bytes type = members.text("default_queue_type", members.text("defaultqueuetype"));
+  TRY_STATUS(members.status);
+  if (type.empty() && has_metadata) type = JsonMembers(metadata->get_object()).text("default_queue_type");
+  if (type.empty() || type == "undefined") return std::nullopt;
+  if (type == "classic") return Bytes();
+  if (type == "quorum") return type;
+  return fail(ErrorCode::invalid_argument, "'default_queue_type' must be classic or quorum, not '{:.255}'", type);
+}
+
 json::object exchange_json(BytesView vhost, const proto::Exchange& exchange) {
   json::object object;
   object["name"] = exchange.name();

@@ -15,6 +15,9 @@ namespace json = boost::json;
 json::object table_json(const FieldTable& table);
 /// With `with_state`, also the numbers of messages and consumers.
 json::object queue_json(const proto::QueueInfo& queue, bool with_state);
+json::object vhost_json(BytesView name, BytesView default_queue_type);
+/// Of a virtual host's JSON; empty for classic, and none if it names no type. Errors: invalid_argument.
+Result<std::optional<Bytes>> default_queue_type_in(const json::object& vhost);
 json::object exchange_json(BytesView vhost, const proto::Exchange& exchange);
 json::object binding_json(BytesView vhost, const proto::Binding& binding);
 json::object policy_json(BytesView vhost, const proto::NamedPolicy& policy);

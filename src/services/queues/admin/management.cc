@@ -319,17 +319,18 @@ class ManagementCall {
       json::array all;
       for (const auto& [name, host] : admin_.topology().vhosts())
         if (name == Topology::default_vhost || admin_.may_see(queue_resources, name, ""))
-          all.push_back(json::object{{"name", name}});
+          all.push_back(vhost_json(name, host.default_queue_type));
       co_return with_list(std::move(all));
     }
     if (is(get, {"vhosts", "*"})) {
-      CO_TRY_STATUS(admin_.topology().vhost(vhost()));
-      co_return with_json(json::object{{"name", vhost()}});
+      CO_TRY(const VirtualHost* host, admin_.topology().vhost(vhost()));
+      co_return with_json(vhost_json(vhost(), host->default_queue_type));
     }
     if (is(put, {"vhosts", "*"})) {
       const int status = admin_.topology().vhost(vhost()) ? 204 : 201;
+      CO_TRY(const std::optional<Bytes> type, default_queue_type_in(body_));
       AuditedAct act = admin_.audit("ADD VHOST " + vhost());
-      CO_TRY_STATUS(act.end(co_await admin_.add_vhost(vhost())));
+      CO_TRY_STATUS(act.end(co_await admin_.add_vhost(vhost(), type)));
       co_return without_body(status);
     }
     if (!is(delete_, {"vhosts", "*"})) co_return unknown();

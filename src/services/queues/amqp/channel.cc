@@ -108,7 +108,8 @@ Task<Verdict> Channel::declare_queue(const Method& method) {
                                        .durable = method.durable,
                                        .exclusive = method.exclusive,
                                        .auto_delete = method.auto_delete,
-                                       .arguments = Bytes(method.table)};
+                                       .arguments = Bytes(method.table),
+                                       .takes_default_type = true};
     CO_TRY(queue, co_await link_.session.declare_queue(declaration));
   }
   answer.queue = last_queue_ = queue.definition().queue().name();

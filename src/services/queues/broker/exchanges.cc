@@ -3,6 +3,7 @@
 namespace asterism::queues {
 
 FeatureLevel level_of_change(const proto::TopologyChange& change) {
+  if (change.has_set_default_queue_type()) return default_type_feature_level;
   if (change.has_set_policy() || change.has_delete_policy() || change.has_set_patterns()) return policies_feature_level;
   const Bytes& type = change.declare().type();
   if (type == Exchange::delayed_type || type == Exchange::consistent_hash_type) return plugin_exchanges_feature_level;

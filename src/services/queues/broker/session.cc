@@ -30,6 +30,16 @@ std::unexpected<Error> is_default_exchange() {
   return fail(ErrorCode::unauthorized, "operation not permitted on the default exchange");
 }
 
+/// As in RabbitMQ, only a durable queue that outlasts its clients gets the type.
+Status add_default_type(const VirtualHost& host, proto::Definition& queue) {
+  if (host.default_queue_type.empty() || !queue.durable() || queue.auto_delete() || queue.owner() != 0) return {};
+  TRY(FieldTable arguments, FieldTable::decode(queue.arguments()));
+  if (arguments.find("x-queue-type") != nullptr) return {};
+  arguments.set("x-queue-type", Field::of_text(host.default_queue_type));
+  queue.set_arguments(arguments.encode());
+  return check_name("queue", queue.queue().name(), queue.arguments());
+}
+
 /// The message as the queues behind a delayed exchange get it.
 Result<Bytes> delayed_copy(BytesView encoded, const Clock& clock) {
   TRY(Message message, Message::decode(encoded));
@@ -164,7 +174,7 @@ Task<Status> Session::place(proto::QueueName queue) {
   co_return co_await change_topology(std::move(change));
 }
 
-Task<Result<proto::Outcome>> Session::declare_in_its_group(proto::Command declaration) {
+Task<Result<proto::Outcome>> Session::declare_in_its_group(proto::Command declaration, bool takes_default_type) {
   const proto::QueueName& name = declaration.queue();
   proto::Definition& wanted = *declaration.mutable_declare()->mutable_definition();
   while (true) {
@@ -172,6 +182,9 @@ Task<Result<proto::Outcome>> Session::declare_in_its_group(proto::Command declar
     CO_TRY(const uint32_t group, co_await broker_.groups.locate(name));
     const proto::LocalQueue* local = broker_.exchanges.topology().local_queue(name);
     wanted.mutable_queue()->set_id(local != nullptr ? local->id() : 0);
+    // locate() has brought the topology up to date.
+    CO_TRY(const VirtualHost* host, broker_.exchanges.topology().vhost(vhost()));
+    if (takes_default_type && local == nullptr) CO_TRY_STATUS(add_default_type(*host, wanted));
     CO_TRY_STATUS(apply_policies(broker_.exchanges.topology(), wanted));
     declaration.set_policies_digest(broker_.exchanges.topology().policies_digest());
     Holder* holder = wanted.owner() != 0 ? &holder_in(group) : nullptr;
@@ -185,10 +198,10 @@ Task<Result<proto::Outcome>> Session::declare_in_its_group(proto::Command declar
 }
 
 /// A client whose node has died declares its exclusive queue again at once, and most do not try twice.
-Task<Result<proto::Outcome>> Session::declare_when_free(proto::Command declaration) {
+Task<Result<proto::Outcome>> Session::declare_when_free(proto::Command declaration, bool takes_default_type) {
   const Instant deadline = broker_.context.executor.now() + release_limit;
   while (true) {
-    Result<proto::Outcome> outcome = co_await declare_in_its_group(declaration);
+    Result<proto::Outcome> outcome = co_await declare_in_its_group(declaration, takes_default_type);
     const bool is_taken = !outcome && outcome.error().code == ErrorCode::already_exists;
     if (!is_taken || broker_.context.executor.now() >= deadline) co_return outcome;
     const auto queue = co_await broker_.groups.describe(declaration.queue());
@@ -239,12 +252,13 @@ Result<proto::Definition> Session::prepare_queue(QueueDeclaration declaration) c
 }
 
 Task<Result<proto::QueueInfo>> Session::declare_queue(QueueDeclaration declaration) {
+  const bool takes_default_type = declaration.takes_default_type;
   CO_TRY(const proto::Definition wanted, prepare_queue(std::move(declaration)));
   CO_TRY_STATUS(broker_.exchanges.topology().vhost(vhost()));
   if (is_of_version_2(wanted.policy())) CO_TRY_STATUS(co_await broker_.check_protocols_level());
   proto::Command command = command_about(wanted.queue().name());
   *command.mutable_declare()->mutable_definition() = wanted;
-  CO_TRY(proto::Outcome outcome, co_await declare_when_free(std::move(command)));
+  CO_TRY(proto::Outcome outcome, co_await declare_when_free(std::move(command), takes_default_type));
   const proto::Definition& existing = outcome.queue().definition();
   CO_TRY_STATUS(check_equivalent(wanted, existing));
   co_return std::move(*outcome.mutable_queue());

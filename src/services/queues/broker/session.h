@@ -52,7 +52,8 @@ struct QueueDeclaration {
   Bytes name{};  // empty: the session chooses one
   bool durable = false, exclusive = false, auto_delete = false;
   Bytes arguments{};
-  bool is_resting = false;  // for a restore: see proto::Definition
+  bool is_resting = false;          // for a restore: see proto::Definition
+  bool takes_default_type = false;  // of the virtual host, as for RabbitMQ's clients and tools
 };
 
 /// Errors of all calls are in RabbitMQ's words: not_found; unauthorized; already_exists (another connection has the
@@ -143,8 +144,8 @@ class Session {
   Task<Result<uint64_t>> remove_queue(Bytes name, bool if_unused, bool if_empty);
   Task<Status> remove_exchange(Bytes name, bool if_unused);
   Task<Status> place(proto::QueueName queue);
-  Task<Result<proto::Outcome>> declare_in_its_group(proto::Command declaration);
-  Task<Result<proto::Outcome>> declare_when_free(proto::Command declaration);
+  Task<Result<proto::Outcome>> declare_in_its_group(proto::Command declaration, bool takes_default_type);
+  Task<Result<proto::Outcome>> declare_when_free(proto::Command declaration, bool takes_default_type);
   const RolePatterns* role_patterns() const;
   bool has_pattern_for(Permission permission, std::string_view kind, BytesView name) const;
   Task<Result<uint64_t>> id_of(Bytes queue);

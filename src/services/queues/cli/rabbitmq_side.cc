@@ -36,8 +36,7 @@ class RabbitMqSide final : public BrokerSide {
     std::vector<std::string> notes;
     if (!is_asterism_) {
       notes = adapt_to_rabbitmq(file);
-      for (const json::value& each : array_member(file, "vhosts"))
-        CO_TRY_STATUS(co_await add_vhost(exact_text_member(each.as_object(), "name")));
+      for (const json::value& each : array_member(file, "vhosts")) CO_TRY_STATUS(co_await add_vhost(each.as_object()));
       file.erase("vhosts");  // those that exist would lose their descriptions and tags
     }
     CO_TRY_STATUS(co_await call(HttpMethod::post, "definitions", json::serialize(file)));
@@ -116,10 +115,11 @@ class RabbitMqSide final : public BrokerSide {
   }
 
   /// Unlike a definitions file, this gives the user permissions in the new virtual host.
-  Task<Status> add_vhost(std::string name) {
-    const std::string path = "vhosts/" + percent_encode(name);
+  Task<Status> add_vhost(json::object vhost) {
+    const std::string path = "vhosts/" + percent_encode(exact_text_member(vhost, "name"));
     Result<json::value> answer = co_await call(HttpMethod::get, path);
-    if (!answer && answer.error().code == ErrorCode::not_found) answer = co_await call(HttpMethod::put, path, "{}");
+    if (!answer && answer.error().code == ErrorCode::not_found)
+      answer = co_await call(HttpMethod::put, path, json::serialize(vhost));
     CO_TRY_STATUS(answer);
     co_return Status();
   }

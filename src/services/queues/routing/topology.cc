@@ -305,6 +305,8 @@ Result<bool> Topology::needs(const proto::TopologyChange& change) const {
       return needs_policy(*host, change.set_policy());
     case Change::kSetPatterns:
       return needs_patterns(*host, change.set_patterns());
+    case Change::kSetDefaultQueueType:
+      return host->default_queue_type != change.set_default_queue_type();
     case Change::kDeletePolicy:
       return host->policies.contains(change.delete_policy());
     default:
@@ -328,6 +330,7 @@ Result<Bytes> Topology::apply(uint64_t index, BytesView command) {
   if (change.has_set_policy()) set_policy(change.vhost(), change.set_policy());
   if (change.has_delete_policy()) remove_policy(change.vhost(), change.delete_policy());
   if (change.has_set_patterns()) set_patterns(host, change.set_patterns());
+  if (change.has_set_default_queue_type()) host.default_queue_type = change.set_default_queue_type();
   if (change.has_delete_vhost()) remove_vhost(change.vhost());
   return Bytes();
 }
@@ -463,6 +466,7 @@ Bytes Topology::snapshot() const {
   for (const auto& [name, host] : vhosts_) {
     proto::VhostSnapshot& saved = *all.add_vhosts();
     saved.set_name(name);
+    saved.set_default_queue_type(host.default_queue_type);
     for (const auto& [each, exchange] : host.exchanges) *saved.add_exchanges() = exchange.definition;
     for (const Binding& binding : host.bindings) *saved.add_bindings() = binding.to_proto();
     for (const auto& [each, queue] : host.local_queues) *saved.add_local_queues() = queue;
@@ -481,6 +485,7 @@ Status Topology::restore(BytesView snapshot) {
   was_changed_ = true;
   for (const proto::VhostSnapshot& saved : all.vhosts()) {
     VirtualHost& host = vhosts_[saved.name()];
+    host.default_queue_type = saved.default_queue_type();
     for (const proto::Exchange& exchange : saved.exchanges()) add_exchange(host, exchange);
     for (const proto::Binding& binding : saved.bindings()) add_binding(host, Binding::from(binding));
     for (const proto::LocalQueue& queue : saved.local_queues()) add_local_queue(host, queue, queue.id());

@@ -66,6 +66,7 @@ struct VirtualHost {
   std::map<Bytes, proto::LocalQueue, std::less<>> local_queues;
   std::map<Bytes, NamedPolicy, std::less<>> policies;
   std::map<Bytes, RolePatterns, std::less<>> role_patterns;
+  Bytes default_queue_type;  // empty for classic
 };
 
 class Topology final : public MetadataSection {
