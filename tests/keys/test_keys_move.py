@@ -231,6 +231,19 @@ def test_flushes_and_swaps_are_followed_both_ways(cluster):
         assert_both_sides_equal(cluster)
 
 
+def test_the_way_back_is_refused_while_the_way_there_is_followed(cluster):
+    real().mset({"a": 1, "b": 2})
+    for there, back in ("import", "export"), ("export", "import"):
+        with following(cluster, there, SOURCE_URL, "--flush") as run:
+            # A command that is suspended, as by Ctrl-Z, may still go on.
+            run.process.send_signal(signal.SIGSTOP)
+            for words in ["--flush"], ["--flush", "--follow"]:
+                assert f"End the {there} first" in keys(cluster, back, SOURCE_URL, *words, code=1)
+            run.process.send_signal(signal.SIGCONT)
+            assert run.switch() == 0
+        assert own(cluster).dbsize() == real().dbsize() == 2
+
+
 def test_a_redis_is_followed_into_the_shards_and_back(cluster):
     fill_with_every_encoding(real())
     with contextlib.ExitStack() as commands:

@@ -6,6 +6,7 @@
 #include "services/keys/cli/change_feed.h"
 #include "services/keys/cli/follow_display.h"
 #include "services/keys/cli/key_copier.h"
+#include "services/keys/cli/loops.h"
 #include "services/keys/cli/redis_target.h"
 
 namespace asterism {
@@ -137,6 +138,8 @@ Status export_to_server(const KeysOptions& options, RealCore& core, KeysClient& 
   TRY(ServerUrl url, ServerUrl::of_redis(options.file));
   RedisTarget redis(core, std::move(url));
   TRY_STATUS(*run_task(core, redis.open()));
+  if (options.follow) TRY_STATUS(*run_task(core, announce_export(client, redis.connection())));
+  TRY_STATUS(*run_task(core, check_no_import_follows(client, redis.connection())));
   return ServerExport(options, core, client, redis).run();
 }
 

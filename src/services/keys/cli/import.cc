@@ -7,6 +7,7 @@
 #include "front/command/run_task.h"
 #include "services/keys/cli/key_writer.h"
 #include "services/keys/cli/left_out.h"
+#include "services/keys/cli/loops.h"
 #include "services/keys/cli/redis_follower.h"
 
 namespace asterism {
@@ -44,6 +45,7 @@ class KeysImport {
   Status from_redis() {
     TRY(const ServerUrl url, ServerUrl::of_redis(options_.source));
     name_ = "the snapshot";
+    if (options_.follow || options_.flush || options_.replace) TRY_STATUS(check_no_loop(url));
     if (options_.follow && !options_.flush) TRY_STATUS(*run_task(core_, client_.check_empty()));
     print_error(fmt::format("waiting for a snapshot from {}", url.address.to_string()));
     RedisReplica replica(core_, url);
@@ -60,6 +62,12 @@ class KeysImport {
   }
 
  private:
+  Status check_no_loop(const ServerUrl& url) {
+    RedisConnection source(core_, url);
+    TRY_STATUS(*run_task(core_, source.open()));
+    return *run_task(core_, check_no_export_follows(client_, source));
+  }
+
   KeyWriter::Options writer_options() {
     return {.replaces = options_.replace || options_.follow,
             .keeps_expired = options_.follow,

@@ -30,6 +30,7 @@ class RedisReplica {
   /// Asks Redis how far its stream goes now. Errors: those of RedisConnection; not_found, if Redis has restarted.
   Task<Result<uint64_t>> source_offset();
 
+  const std::string& replication_id() const { return replication_id_; }
   uint64_t snapshot_offset() const { return snapshot_offset_; }
   uint64_t received_offset() const { return received_offset_; }
   /// Since the oldest write that is not applied has arrived, or since the link was lost.

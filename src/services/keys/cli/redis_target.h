@@ -17,6 +17,7 @@ class RedisTarget final : public KeysTarget {
   Task<Result<boost::json::array>> add_large(KeysCommand command) override { return run_all({std::move(command)}); }
   Task<Result<uint64_t>> count_keys() override;
   Task<Status> delete_all() override;
+  RedisConnection& connection() { return connection_; }
 
  private:
   Task<Result<boost::json::array>> exchange(std::vector<KeysCommand> commands);

@@ -6,6 +6,7 @@
 #include "engine/base/utf8.h"
 #include "engine/cluster/group_load.h"
 #include "front/service/json_router.h"
+#include "services/keys/commands/follow.h"
 #include "services/keys/redis/command_batch.h"
 #include "services/keys/redis/json_word.h"
 #include "services/keys/redis/move_routes.h"
@@ -92,6 +93,9 @@ json::object group_overview_json(const Server& server, uint32_t group, const Gro
   for (uint32_t number = 0; number < databases; ++number) keys += overview.head->databases[number].keys;
   shown["keys"] = keys;
   shown["version"] = overview.head->version;
+  const Settings& settings = overview.head->settings;
+  if (std::cmp_greater(settings.expiry_held_until_ms, server.context.clock.wall_now().us / 1000))
+    shown["followed"] = follow::source_of(settings.follower);
   return shown;
 }
 
@@ -139,6 +143,8 @@ Task<Result<json::object>> overview_route(Server& server, JsonCall& call) {
   json::object answer;
   answer["databases"] = databases_json(overviews[standalone_group].head.value_or(Head()), unreadable);
   answer["groups"] = std::move(groups);
+  const auto& nodes = server.context.member.cluster.nodes();
+  if (!nodes.empty()) answer["cluster"] = run_id_of(nodes.begin()->second);
   co_return answer;
 }
 

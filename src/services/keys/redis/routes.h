@@ -8,6 +8,8 @@
 // exists, primary, replicas: [{node, behind}], keys, version, error}]}, and creates no group. Group 0 has no slots. A
 // replica that does not answer has no `behind`; a group without a majority has `error` in place of its numbers.
 // A group may also have `load` (requests a second), `is_hot`, and `hot_keys`: [{name, share}].
+// While an import writes to it, it has `followed`: see follow::source_of(). The answer's `cluster` is a text that no
+// other cluster has.
 //
 // POST /keys/snapshot {"cluster": false} answers {"groups": […]}, those that exist. With {"group", "with_functions"} it
 // answers {"records": the first of an RDB file in base64, "keys", "version", "node", "id"}. The same with that node and
