@@ -244,6 +244,39 @@ def test_the_way_back_is_refused_while_the_way_there_is_followed(cluster):
         assert own(cluster).dbsize() == real().dbsize() == 2
 
 
+def test_a_move_ends_by_naming_the_keys_that_the_target_lacks(cluster):
+    # The names exceed what the command keeps in memory.
+    many = {f"{number:0400}": bytes(600) for number in range(6000)}
+    own(cluster).mset(many)
+    real().execute_command("CONFIG", "SET", "maxmemory", "6mb", "maxmemory-policy", "allkeys-lru")
+    assert "the target lacks" in keys(cluster, "export", SOURCE_URL, code=1)
+    with following(cluster, "export", SOURCE_URL, "--flush") as run:
+        real().config_set("maxmemory", 0)
+        run.process.terminate()
+        assert "of database 0" in run.end(1)
+    assert 0 < run.lines[-1]["missing"] == len(many) - real().dbsize()
+
+    real().mset(many)
+    with following(cluster, "import", SOURCE_URL, "--flush") as run:
+        own(cluster).delete(min(many))
+        run.process.terminate()
+        assert "the target lacks 1 key." in run.end(1)
+    own(cluster).execute_command("CONFIG", "SET", "maxmemory", "2mb", "maxmemory-policy", "allkeys-lru")
+    try:
+        assert "the target lacks" in keys(cluster, "import", SOURCE_URL, "--flush", code=1)
+    finally:
+        own(cluster).execute_command("CONFIG", "SET", "maxmemory", 0, "maxmemory-policy", "noeviction")
+
+
+def test_a_login_that_may_only_replicate_moves_without_the_comparison(cluster):
+    real().execute_command("ACL", "SETUSER", "copier", "on", ">secret", "+psync", "+replconf", "+info")
+    real().mset({"a": 1, "b": 2})
+    with following(cluster, "import", SOURCE_URL.replace(":p%40ss%2Fword", "copier:secret")) as run:
+        own(cluster).delete("a")
+        run.process.terminate()
+        assert "were not compared: NOPERM" in run.end(0)
+
+
 def test_a_redis_is_followed_into_the_shards_and_back(cluster):
     fill_with_every_encoding(real())
     with contextlib.ExitStack() as commands:

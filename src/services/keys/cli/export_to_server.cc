@@ -18,7 +18,12 @@ constexpr Duration functions_check_every = 1s;
 class ServerExport {
  public:
   ServerExport(const KeysOptions& options, RealCore& core, KeysClient& source, KeysTarget& target)
-      : options_(options), core_(core), source_(source), target_(target), copier_(options, core, source, target) {}
+      : options_(options),
+        core_(core),
+        source_(source),
+        target_(target),
+        missing_(core, target),
+        copier_(options, core, source, target, options.follow ? nullptr : &missing_) {}
 
   Status run() {
     if (!options_.flush) TRY_STATUS(*run_task(core_, target_.check_empty()));
@@ -56,13 +61,15 @@ class ServerExport {
       return Status();
     };
     TRY_STATUS(copier_.copy_all());
-    bar.clear();
     TRY_STATUS(copier_.check_left_out());
-    if (options_.json)
-      print_line(boost::json::serialize(boost::json::object{{"exported", copier_.copied()}}));
-    else
-      print_line(plural(with_commas(copier_.copied()), "key") + " exported");
-    return {};
+    bar.show(-1, "comparing");
+    TRY_STATUS(missing_.look_for_expected());
+    bar.clear();
+    const uint64_t exported = copier_.copied() - missing_.count();
+    boost::json::object summary{{"exported", exported}};
+    if (missing_.count() > 0) summary["missing"] = missing_.count();
+    print_line(options_.json ? boost::json::serialize(summary) : plural(with_commas(exported), "key") + " exported");
+    return missing_.check();
   }
 
   Status follow() {
@@ -74,8 +81,12 @@ class ServerExport {
     TRY_STATUS(catch_up(core_.clock().now() + FollowDisplay::quiet_time));
     TRY_STATUS(copier_.copy_functions());
     TRY_STATUS(copier_.check_left_out());
-    display.conclude(copier_.copied() - copied, copier_.deleted() - deleted);
-    return {};
+    const uint64_t late_writes = copier_.copied() - copied;
+    // While clients write to the source, the two sides differ anyway.
+    if (late_writes == 0) TRY_STATUS(missing_.look_for_those_of(source_, options_.database));
+    display.conclude(
+        {.late_writes = late_writes, .late_deletions = copier_.deleted() - deleted, .missing_keys = missing_.count()});
+    return missing_.check();
   }
 
   Status show(FollowDisplay& display) const {
@@ -120,6 +131,7 @@ class ServerExport {
   RealCore& core_;
   KeysClient& source_;
   KeysTarget& target_;
+  MissingKeys missing_;
   KeyCopier copier_;
   std::optional<ChangeFeed> feed_;
   /// The target has every change before this time.

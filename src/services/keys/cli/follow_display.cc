@@ -34,11 +34,15 @@ void FollowDisplay::show(Duration lag, const boost::json::object& facts, const s
   bar_.shown() ? bar_.show(-1, line) : print_line(line);
 }
 
-void FollowDisplay::conclude(uint64_t late_writes, uint64_t late_deletions) {
+void FollowDisplay::conclude(const Ending& ending) {
+  const auto [late_writes, late_deletions, missing_keys] = ending;
   bar_.clear();
   if (is_json_)
-    return print_line(boost::json::serialize(
-        boost::json::object{{"state", "ended"}, {"late_writes", late_writes}, {"late_deletions", late_deletions}}));
+    return print_line(boost::json::serialize(boost::json::object{{"state", "ended"},
+                                                                 {"late_writes", late_writes},
+                                                                 {"late_deletions", late_deletions},
+                                                                 {"missing", missing_keys}}));
+  if (missing_keys > 0) return;
   if (late_writes > 0)
     return print_line(
         fmt::format("The source still takes writes ({} in the last second). The target lacks those from now on",

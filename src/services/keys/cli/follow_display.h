@@ -24,8 +24,13 @@ class FollowDisplay {
 
   /// May be called often. `facts` are further members of the JSON line, and `words` say the same.
   void show(Duration lag, const boost::json::object& facts, const std::string& words);
-  /// With what the source has done during quiet_time.
-  void conclude(uint64_t late_writes, uint64_t late_deletions);
+  struct Ending {
+    /// Of the source, during quiet_time.
+    uint64_t late_writes = 0, late_deletions = 0;
+    uint64_t missing_keys = 0;
+  };
+  /// The caller tells people of missing keys.
+  void conclude(const Ending& ending);
 
  private:
   struct Signals {

@@ -9,6 +9,7 @@
 #include "services/keys/cli/left_out.h"
 #include "services/keys/cli/loops.h"
 #include "services/keys/cli/redis_follower.h"
+#include "services/keys/cli/redis_target.h"
 
 namespace asterism {
 
@@ -27,6 +28,7 @@ class KeysImport {
         name_(options.source),
         bar_(!options.json),
         left_out_(options.json),
+        missing_(core, client),
         writer_(core, client, writer_options()) {}
 
   Status from_file() {
@@ -53,12 +55,15 @@ class KeysImport {
     TRY(Spool snapshot, *run_task(core_, replica.fetch_snapshot(options_.follow, progress)));
     if (!options_.follow) return import_once(snapshot.file());
     TRY_STATUS(prepare(snapshot.file()));
-    TRY_STATUS(RedisFollower(options_, core_, client_, replica).run([&] {
+    const auto load_snapshot = [&]() -> Status {
       // Its room on the disk is freed when it is loaded.
       const Spool loaded = std::move(snapshot);
-      return write_with_retries(loaded.file());
-    }));
-    return check_left_out();
+      TRY_STATUS(write_with_retries(loaded.file()));
+      print_summary(writer_.counts());
+      return {};
+    };
+    TRY_STATUS(RedisFollower(options_, core_, client_, replica).run(load_snapshot, [&] { return compare_with(url); }));
+    return check_complete();
   }
 
  private:
@@ -68,15 +73,24 @@ class KeysImport {
     return *run_task(core_, check_no_export_follows(client_, source));
   }
 
+  Result<uint64_t> compare_with(const ServerUrl& url) {
+    RedisTarget source(core_, url);
+    TRY_STATUS(*run_task(core_, source.connection().open()));
+    TRY_STATUS(missing_.look_for_those_of(source, options_.database));
+    return missing_.count();
+  }
+
   KeyWriter::Options writer_options() {
     return {.replaces = options_.replace || options_.follow,
             .keeps_expired = options_.follow,
             .only_database = options_.database,
             .token = fmt::format("{:x}", core_.random().next()),
-            .report = [this](const std::string& what) {
-              bar_.clear();
-              left_out_.name(what);
-            }};
+            .report =
+                [this](const std::string& what) {
+                  bar_.clear();
+                  left_out_.name(what);
+                },
+            .expected = options_.follow ? nullptr : &missing_};
   }
 
   Status import_once(const Descriptor& file) {
@@ -84,7 +98,12 @@ class KeysImport {
     if (const Status written = write_with_retries(file); !written)
       return fail(written.error().code, "{}\nEach imported key is whole. Run it again to go on",
                   written.error().message);
-    return check_left_out();
+    bar_.show(-1, "comparing");
+    const Status compared = missing_.look_for_expected();
+    bar_.clear();
+    print_summary(writer_.counts());
+    TRY_STATUS(compared);
+    return check_complete();
   }
 
   /// Checks the whole file, and names what cannot be imported. Only then does it change the target.
@@ -116,7 +135,6 @@ class KeysImport {
     if (!done)
       return fail(done.error().code, "the import has stopped after {}: {}",
                   plural(with_commas(writer_.counts().imported), "key"), done.error().message);
-    print_summary(writer_.counts());
     return {};
   }
 
@@ -143,17 +161,24 @@ class KeysImport {
                           plural(with_commas(writer_.counts().imported), "key")));
   }
 
-  Status check_left_out() const { return left_out_.check(writer_.counts().left_out, "could not be imported"); }
+  Status check_complete() const {
+    const Status is_usable = left_out_.check(writer_.counts().left_out, "could not be imported");
+    const Status has_all = missing_.check();
+    if (!is_usable && !has_all) print_error(has_all.error().message);
+    return is_usable ? has_all : is_usable;
+  }
 
   void print_summary(const KeyWriter::Counts& counts) const {
-    if (options_.json)
-      return print_line(boost::json::serialize(boost::json::object{{"imported", counts.imported},
-                                                                   {"existing", counts.existing},
-                                                                   {"expired", counts.expired},
-                                                                   {"dropped_pending", counts.dropped_pending},
-                                                                   {"left_out", counts.left_out},
-                                                                   {"reasons", left_out_.reasons()}}));
-    print_line(plural(with_commas(counts.imported), "key") + " imported");
+    // A key that was written again after a node's failure is missed twice.
+    const uint64_t imported = counts.imported - std::min(counts.imported, missing_.count());
+    if (options_.json) {
+      boost::json::object summary{{"imported", imported},        {"existing", counts.existing},
+                                  {"expired", counts.expired},   {"dropped_pending", counts.dropped_pending},
+                                  {"left_out", counts.left_out}, {"reasons", left_out_.reasons()}};
+      if (missing_.count() > 0) summary["missing"] = missing_.count();
+      return print_line(boost::json::serialize(summary));
+    }
+    print_line(plural(with_commas(imported), "key") + " imported");
     if (counts.existing > 0)
       print_line(with_commas(counts.existing) + " existed already and were kept; --replace overwrites them");
     if (counts.expired > 0) print_line(with_commas(counts.expired) + " had expired");
@@ -168,6 +193,7 @@ class KeysImport {
   std::string name_;  // of the RDB file, for errors
   ProgressBar bar_;
   LeftOut left_out_;
+  MissingKeys missing_;
   KeyWriter writer_;
 };
 

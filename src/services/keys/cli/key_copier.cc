@@ -13,7 +13,8 @@ namespace asterism {
 constexpr size_t copy_attempts_max = 30;
 constexpr Duration copy_retry_pause = 500ms;
 
-KeyCopier::KeyCopier(const KeysOptions& options, RealCore& core, KeysClient& source, KeysTarget& target)
+KeyCopier::KeyCopier(const KeysOptions& options, RealCore& core, KeysClient& source, KeysTarget& target,
+                     MissingKeys* expected)
     : options_(options),
       core_(core),
       source_(source),
@@ -23,7 +24,8 @@ KeyCopier::KeyCopier(const KeysOptions& options, RealCore& core, KeysClient& sou
                .keeps_expired = true,
                .only_database = options.database,
                .token = fmt::format("{:x}", core.random().next()),
-               .report = std::bind_front(&LeftOut::name, &left_out_)}) {}
+               .report = std::bind_front(&LeftOut::name, &left_out_),
+               .expected = expected}) {}
 
 Status KeyCopier::begin(const rdb::Key& key) {
   if (options_.database.value_or(key.database) == key.database) {

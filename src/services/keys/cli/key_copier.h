@@ -13,7 +13,8 @@ namespace asterism {
 /// Errors of all calls: those of the source and the target. The arguments must outlive it.
 class KeyCopier final : rdb::Sink {
  public:
-  KeyCopier(const KeysOptions& options, RealCore& core, KeysClient& source, KeysTarget& target);
+  /// `expected`: see KeyWriter::Options.
+  KeyCopier(const KeysOptions& options, RealCore& core, KeysClient& source, KeysTarget& target, MissingKeys* expected);
 
   /// The target must be empty.
   Status copy_all();

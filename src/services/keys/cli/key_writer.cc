@@ -149,7 +149,7 @@ Status KeyWriter::end() {
     step_.reset();
     if (key->expires_ms) set.insert(set.end(), {"PXAT", expiry});
     if (!options_.replaces) set.push_back("NX");
-    return finish({.commands = {std::move(set)}});
+    return finish({.key = *key, .commands = {std::move(set)}});
   }
   if (steps_ > 1 && !may_lose_draft_) TRY_STATUS(queue({"PTTL", draft_}));
   // A collection without members is no key, in Redis too.
@@ -158,7 +158,8 @@ Status KeyWriter::end() {
     return {};
   }
   return finish(
-      {.draft = draft_,
+      {.key = *key,
+       .draft = draft_,
        .has_expiring_field = has_expiring_field_,
        .commands = {key->expires_ms ? KeysCommand{"PEXPIREAT", draft_, expiry} : KeysCommand{"PERSIST", draft_},
                     {options_.replaces ? "RENAME" : "RENAMENX", draft_, key->name}}});
@@ -296,12 +297,12 @@ Status KeyWriter::send_finished() {
   for (Finished& key : finished_) std::ranges::move(key.commands, std::back_inserter(commands));
   TRY(const boost::json::array replies, await_replies(client_.run(std::move(commands))));
   size_t answered = 0;
-  for (const Finished& key : std::exchange(finished_, {})) {
+  for (const Finished& each : std::exchange(finished_, {})) {
     const boost::json::value& first = replies[answered];
-    answered += key.commands.size();
+    answered += each.commands.size();
     const boost::json::value& last = replies[answered - 1];
     const std::optional<std::string> error = error_of_reply(first) ? error_of_reply(first) : error_of_reply(last);
-    if ((first == 1 || key.has_expiring_field) && error == "ERR no such key") {
+    if ((first == 1 || each.has_expiring_field) && error == "ERR no such key") {
       // The time of the key or of all its fields has come since it was read, which has deleted the draft.
       ++counts_.expired;
     } else if (error == "ERR no such key") {
@@ -310,9 +311,11 @@ Status KeyWriter::send_finished() {
       return fail(ErrorCode::invalid_argument, "{}", *error);
     } else if (last.is_null() || last == 0) {
       ++counts_.existing;
-      if (!key.draft.empty()) building_.push_back({"DEL", key.draft});
+      if (!each.draft.empty()) building_.push_back({"DEL", each.draft});
     } else {
       ++counts_.imported;
+      if (options_.expected != nullptr && !each.has_expiring_field)
+        TRY_STATUS(options_.expected->expect(each.key.name, each.key.expires_ms));
     }
   }
   return {};

@@ -1,7 +1,7 @@
 // Writes the keys of an RDB file to the cluster, in batches.
 #pragma once
 
-#include "services/keys/cli/keys_client.h"
+#include "services/keys/cli/missing_keys.h"
 #include "services/keys/rdb/rdb_reader.h"
 
 namespace asterism {
@@ -21,6 +21,8 @@ class KeyWriter final : public rdb::Sink {
     std::string token{};
     /// Is told what is not imported, and why.
     std::function<void(const std::string&)> report{};
+    /// Is told each key that is written, unless it has fields that expire. May be null.
+    MissingKeys* expected = nullptr;
   };
   struct Counts {
     uint64_t imported = 0, existing = 0, expired = 0, left_out = 0;
@@ -51,6 +53,7 @@ class KeyWriter final : public rdb::Sink {
  private:
   /// A key whose value is complete, and that gets its name with the next flush().
   struct Finished {
+    rdb::Key key{};
     Bytes draft{};  // empty: `commands` is one SET
     bool has_expiring_field = false;
     std::vector<KeysCommand> commands{};

@@ -70,6 +70,17 @@ Task<Result<uint64_t>> KeysClient::count_keys() {
   co_return count;
 }
 
+Task<Result<std::map<uint64_t, uint64_t>>> KeysClient::count_by_database() {
+  std::map<uint64_t, uint64_t> counts;
+  CO_TRY(const uint64_t all, co_await count_keys());
+  if (is_cluster && all > 0) counts[0] = all;
+  if (is_cluster) co_return counts;
+  CO_TRY(const boost::json::object shown, co_await overview());
+  for (const boost::json::value& each : array_member(shown, "databases"))
+    counts[integer_member(each.as_object(), "number")] = integer_member(each.as_object(), "keys");
+  co_return counts;
+}
+
 Task<Status> KeysClient::delete_all() {
   // Only this route reaches all shards with one request.
   keys::proto::Follow message;

@@ -24,6 +24,7 @@ class KeysClient final : public KeysTarget {
   Task<Result<boost::json::array>> run(std::vector<KeysCommand> commands) override;
   Task<Result<boost::json::array>> add_large(KeysCommand command) override;
   Task<Result<uint64_t>> count_keys() override;
+  Task<Result<std::map<uint64_t, uint64_t>>> count_by_database() override;
   Task<Status> delete_all() override;
   Task<Result<boost::json::object>> overview();
   Task<Result<boost::json::object>> snapshot(boost::json::object wanted);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <boost/json/array.hpp>
+#include <map>
 
 #include "engine/base/bytes.h"
 #include "engine/base/result.h"
@@ -23,6 +24,8 @@ class KeysTarget {
   virtual Task<Result<boost::json::array>> add_large(KeysCommand command) = 0;
   /// Of all databases.
   virtual Task<Result<uint64_t>> count_keys() = 0;
+  /// Of the databases that have keys, and that the login may read.
+  virtual Task<Result<std::map<uint64_t, uint64_t>>> count_by_database() = 0;
   /// Errors also: already_exists.
   Task<Status> check_empty();
   /// The keys of all databases, and the functions.

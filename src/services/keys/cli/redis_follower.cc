@@ -27,7 +27,8 @@ keys::proto::Follow RedisFollower::message() const {
   return empty;
 }
 
-Status RedisFollower::run(const std::function<Status()>& load_snapshot) {
+Status RedisFollower::run(const std::function<Status()>& load_snapshot,
+                          const std::function<Result<uint64_t>()>& compare) {
   TRY(KeysClient renewer, KeysClient::open(core_, options_.data));
   renewer.is_cluster = client_.is_cluster;
   keys::proto::Follow first = message(), last = message();
@@ -41,7 +42,7 @@ Status RedisFollower::run(const std::function<Status()>& load_snapshot) {
   std::optional<FollowDisplay> display;
   if (done) {
     display.emplace(core_, options_.json);
-    done = run_task(core_, follow(*display), display->is_aborted()).value_or(FollowDisplay::aborted());
+    done = follow_and_compare(*display, compare);
   }
   lease.cancel();
   // Without this message, expiry resumes when the lease ends.
@@ -59,7 +60,18 @@ Task<void> RedisFollower::keep_lease(KeysClient client) {
   }
 }
 
-Task<Status> RedisFollower::follow(FollowDisplay& display) {
+Status RedisFollower::follow_and_compare(FollowDisplay& display, const std::function<Result<uint64_t>()>& compare) {
+  TRY(FollowDisplay::Ending ending,
+      run_task(core_, follow(display), display.is_aborted()).value_or(FollowDisplay::aborted()));
+  // While clients write to the source, the two sides differ anyway.
+  if (ending.late_writes == 0) {
+    TRY(ending.missing_keys, compare());
+  }
+  display.conclude(ending);
+  return {};
+}
+
+Task<Result<FollowDisplay::Ending>> RedisFollower::follow(FollowDisplay& display) {
   while (!display.is_switch_wanted()) CO_TRY_STATUS(co_await apply_some(display));
   CO_TRY_STATUS(co_await catch_up(display));
   const FollowedWrites::Counts before = writes_.counts();
@@ -67,8 +79,8 @@ Task<Status> RedisFollower::follow(FollowDisplay& display) {
   CO_TRY_STATUS(co_await catch_up(display));
   // The cluster confirms that no other import has taken over, and that the lease has lasted.
   CO_TRY_STATUS(co_await client_.follow(message()));
-  display.conclude(writes_.counts().writes - before.writes, writes_.counts().deletions - before.deletions);
-  co_return Status();
+  co_return FollowDisplay::Ending{.late_writes = writes_.counts().writes - before.writes,
+                                  .late_deletions = writes_.counts().deletions - before.deletions};
 }
 
 Task<Status> RedisFollower::catch_up(FollowDisplay& display) {

@@ -16,12 +16,14 @@ class RedisFollower {
   RedisFollower(const KeysOptions& options, RealCore& core, KeysClient& client, RedisReplica& replica);
 
   /// Calls `load_snapshot`, and then applies the stream until the switch. No key of the keyspace expires meanwhile.
-  Status run(const std::function<Status()>& load_snapshot);
+  /// `compare` returns the number of keys that the keyspace lacks at the end.
+  Status run(const std::function<Status()>& load_snapshot, const std::function<Result<uint64_t>()>& compare);
 
  private:
   keys::proto::Follow message() const;
   Task<void> keep_lease(KeysClient client);
-  Task<Status> follow(FollowDisplay& display);
+  Status follow_and_compare(FollowDisplay& display, const std::function<Result<uint64_t>()>& compare);
+  Task<Result<FollowDisplay::Ending>> follow(FollowDisplay& display);
   Task<Status> catch_up(FollowDisplay& display);
   Task<Status> apply_some(FollowDisplay& display);
   Status parse_some();

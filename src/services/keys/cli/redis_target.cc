@@ -26,21 +26,32 @@ Task<Result<boost::json::array>> RedisTarget::run(std::vector<KeysCommand> comma
     const KeysCommand select{"SELECT", std::to_string(database)};
     CO_TRY(const boost::json::array replies, co_await exchange({select}));
     if (const auto error = error_of_reply(replies[0]))
-      co_return fail(ErrorCode::invalid_argument, "Redis refuses SELECT {}: {}", database, *error);
+      co_return fail(error->starts_with("NOPERM") ? ErrorCode::unauthorized : ErrorCode::invalid_argument,
+                     "Redis refuses SELECT {}: {}", database, *error);
     selected_ = database;
   }
   co_return co_await exchange(std::move(commands));
 }
 
 Task<Result<uint64_t>> RedisTarget::count_keys() {
-  constexpr BytesView prefix = "keys=";
+  CO_TRY(const auto counts, co_await count_by_database());
+  uint64_t all = 0;
+  for (const auto& [number, count] : counts) all += count;
+  co_return all;
+}
+
+Task<Result<std::map<uint64_t, uint64_t>>> RedisTarget::count_by_database() {
+  constexpr BytesView name_prefix = "db", prefix = "keys=";
+  const auto number_in = [](BytesView digits) {
+    return static_cast<uint64_t>(keys::resp::parse_integer(digits).value_or(0));
+  };
   CO_TRY(const auto databases, co_await connection_.info("keyspace"));
-  uint64_t count = 0;
+  std::map<uint64_t, uint64_t> counts;
   for (const auto& [name, numbers] : databases)
-    if (numbers.starts_with(prefix))
-      count += static_cast<uint64_t>(
-          keys::resp::parse_integer(numbers.substr(prefix.size(), numbers.find(',') - prefix.size())).value_or(0));
-  co_return count;
+    if (name.starts_with(name_prefix) && numbers.starts_with(prefix))
+      counts[number_in(name.substr(name_prefix.size()))] =
+          number_in(numbers.substr(prefix.size(), numbers.find(',') - prefix.size()));
+  co_return counts;
 }
 
 Task<Status> RedisTarget::delete_all() {

@@ -1,4 +1,4 @@
-// A running Redis as the target of an export.
+// A running Redis as the target of an export, or as one side of a comparison.
 #pragma once
 
 #include "services/keys/cli/redis_connection.h"
@@ -16,6 +16,7 @@ class RedisTarget final : public KeysTarget {
   Task<Result<boost::json::array>> run(std::vector<KeysCommand> commands) override;
   Task<Result<boost::json::array>> add_large(KeysCommand command) override { return run_all({std::move(command)}); }
   Task<Result<uint64_t>> count_keys() override;
+  Task<Result<std::map<uint64_t, uint64_t>>> count_by_database() override;
   Task<Status> delete_all() override;
   RedisConnection& connection() { return connection_; }
 
