@@ -155,6 +155,25 @@ def test_a_client_of_sentinel_follows_the_primary(unharmed):
     assert master.incr("visits") == 2
 
 
+@pytest.mark.parametrize("distance", [1, 0], ids=["a replica", "the primary"])
+def test_a_sentinel_that_is_cut_off_sends_its_clients_to_the_next(unharmed, distance):
+    cluster = unharmed
+    lone = (primary(cluster) + distance) % 3
+    asked = connect(cluster, lone, "redis_sentinel")
+    with asked.pubsub() as subscriber:
+        subscriber.subscribe("+switch-master")
+        assert next_message(subscriber)["type"] == "subscribe"
+        cluster.cut_off(lone)
+        wait_until(lambda: asked.sentinel_master("mymaster")["is_sdown"], 20, "the flag s_down")
+        assert asked.sentinel_get_master_addr_by_name("mymaster") is None
+        nodes = [cluster.nodes[(lone + step) % 3] for step in range(3)]
+        sentinel = redis.Sentinel([(node["address"], node["redis_sentinel"]) for node in nodes], socket_timeout=30)
+        wait_until(lambda: sentinel.discover_master("mymaster")[0] != nodes[0]["address"], 20, "a master that serves")
+        assert sentinel.master_for("mymaster").incr("visits") == 1
+        subscriber.ping()
+        assert next_message(subscriber)["type"] == "pong"
+
+
 def test_sentinels_port_is_off_where_it_is_taken_or_where_the_settings_do_not_name_it(tmp_path, cluster):
     cluster = Cluster(tmp_path / "data", nodes=1, port_offset=cluster.port_offset + 500)
     with socket.create_server(("127.0.0.1", SENTINEL_PORT + cluster.port_offset)), cluster:

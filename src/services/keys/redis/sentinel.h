@@ -20,8 +20,11 @@ class Sentinel {
  public:
   Sentinel(const ServiceContext& context, KeyGroups& groups, const std::map<uint64_t, Client*>& clients);
 
-  /// Where clients are sent: the primary, or another node while that is down.
+  /// Where clients are sent: the primary, or another node while that is down. While is_cut_off(), the last primary that
+  /// this node has heard of.
   Address master() const;
+  /// This node reaches no majority of the replicas, so it cannot tell which node serves.
+  bool is_cut_off() const;
   /// Those of the setting, and the first few others that clients have asked for.
   const std::vector<Bytes>& names() const { return names_; }
   void note_name(BytesView name);
@@ -34,6 +37,8 @@ class Sentinel {
   void stop() { tasks_.cancel(); }
 
  private:
+  /// Null if that node's machine lacks the standalone server's port.
+  const NodeInfo* with_port(NodeId id) const;
   std::vector<Client*> subscribers() const;
   Task<void> follow_master(Address known);
 

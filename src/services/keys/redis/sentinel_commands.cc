@@ -23,7 +23,7 @@ void write_master(resp::Reply& reply, const Sentinel& sentinel, BytesView name) 
   const size_t others = sentinel.others().size();
   write_instance(reply, name, sentinel.master(),
                  {{"runid", ""},
-                  {"flags", "master"},
+                  {"flags", sentinel.is_cut_off() ? "s_down,master" : "master"},
                   {"role-reported", "master"},
                   {"num-slaves", "0"},
                   {"num-other-sentinels", std::to_string(others)},
@@ -41,10 +41,7 @@ void write_other_sentinels(resp::Reply& reply, const Server& server) {
 }
 
 Status check_quorum(Request& request) {
-  const Member& member = request.server.context.member;
-  const GroupInfo* group = request.server.groups.info(standalone_group);
-  if (group != nullptr && !member.majority_is_up(group->replicas))
-    return refuse("NOQUORUM no majority of the replicas is up");
+  if (request.server.sentinel.is_cut_off()) return refuse("NOQUORUM no majority of the replicas is up");
   request.reply.status("OK a majority of the replicas is up");
   return {};
 }
@@ -55,7 +52,9 @@ Status about_master(Request& request, const std::string& subject, BytesView name
   sentinel.note_name(name);
   if (subject == "ckquorum") return check_quorum(request);
   if (subject == "failover") return refuse("ERR the cluster chooses its primary by itself");
-  if (subject == "get-master-addr-by-name") {
+  if (subject == "get-master-addr-by-name" && sentinel.is_cut_off()) {
+    reply.null_array();  // this reply has no flags, and clients ask the next Sentinel
+  } else if (subject == "get-master-addr-by-name") {
     reply.array(2);
     reply.bulk(sentinel.master().host);
     reply.bulk(std::to_string(sentinel.master().port));
