@@ -58,6 +58,33 @@ def test_without_eviction_a_full_server_takes_only_what_frees_room(client):
     assert client.get(1) and client.delete(*range(150)) == 150 and client.set("more", 1)
 
 
+def test_scripts_above_maxmemory_are_run_and_refused_as_by_redis(client, tmp_path):
+    add, work = "return redis.call('rpush', 'new', 1)", "return redis.call('rpush', 'active', redis.call('lpop', 'jobs'))"
+    bodies = [add, work, "return redis.call('llen', 'jobs')", "return type(redis.pcall('set', 'a', 1).err)",
+              "redis.call('del', 'none') return redis.call('append', 'long', string.rep('x', 2000))"]
+    flags = ["", "allow-oom", "no-writes"]
+    heads = ["", "#!lua\n", *(f"#!lua flags={flag}\n" for flag in flags[1:])]
+    functions = list(itertools.product(bodies, flags))
+    library = "#!lua name=full\n" + "\n".join(
+        f"redis.register_function{{function_name='f{number}', callback=function() {body} end, flags={{{flag and repr(flag)}}}}}"
+        for number, (body, flag) in enumerate(functions))
+
+    def replies(server):
+        server.rpush("jobs", *range(20))
+        server.function_load(library, replace=True)
+        limit(server, 1, "noeviction")
+        calls = server.pipeline(transaction=False)
+        for head, body in itertools.product(heads, bodies):
+            calls.eval(head + body, 0)
+            calls.set("plain", 1)
+        for number in range(len(functions)):
+            calls.fcall(f"f{number}", 0)
+        return [("OOM" in str(each),) if isinstance(each, Exception) else each for each in calls.execute(raise_on_error=False)]
+
+    with real_redis(tmp_path):
+        assert replies(client) == replies(redis.Redis("127.0.0.1", REAL_PORT))
+
+
 def test_the_slots_share_their_maxmemory(cluster):
     node, slots = connect(cluster, 0, "redis_cluster"), connect_to_slots(cluster)
     limit(node, "1mb", "allkeys-lru")

@@ -12,6 +12,8 @@ namespace asterism::keys {
 inline constexpr FeatureLevel keys_feature_level = 14;
 /// Settings for eviction and events, one line for blocked clients, tracking, and the commands with flag::added.
 inline constexpr FeatureLevel cache_feature_level = 18;
+/// Scripts above maxmemory follow Redis's rule, with the flag allow-oom.
+inline constexpr FeatureLevel script_oom_feature_level = 19;
 
 /// Whose commands, replies and errors it follows.
 inline constexpr std::string_view redis_version = "7.0.15";

@@ -97,6 +97,19 @@ TEST_F(RedisCache, ReplicasOfTheEarlierLevelAnswerAsThatRelease) {
             "-ERR a replica does not know this command, -ERR Unknown Redis command called from script");
 }
 
+TEST_F(RedisCache, AScriptThatHasWrittenGoesOnAboveMaxmemoryFromItsFeatureLevelOn) {
+  run_("rpush jobs a b");
+  configure({.bytes_max = 1});
+  const Calls calls = run_.calls_of({R"(eval 'return redis.call("rpush", "active", redis.call("lpop", "jobs"))' 0)"});
+  const auto reply_at = [&](FeatureLevel level) {
+    Outcome outcome;
+    run_calls({.map = run_.map, .head = run_.head, .mode = Stage::Mode::trial, .level = level}, calls, outcome);
+    return TestDatabases::text_of(outcome);
+  };
+  EXPECT_EQ(reply_at(script_oom_feature_level), "1");
+  EXPECT_EQ(reply_at(script_oom_feature_level - 1), "-OOM command not allowed when used memory > 'maxmemory'.");
+}
+
 TEST_F(RedisCache, ADamagedPayloadLeavesTheKeyThatItWouldReplace) {
   run_("set key old");
   Bytes payload("\x01\x03\x01x", 4);  // a list of three, with one element

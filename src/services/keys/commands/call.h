@@ -29,6 +29,8 @@ struct Caller {
   /// Not within a transaction or a script.
   bool may_block = false;
   bool is_in_script = false;
+  /// The running script may add keys above maxmemory: it was admitted by its flags, or has written already.
+  bool may_exceed_maxmemory = false;
   /// The command has blocked before.
   bool is_retry = false;
   FeatureLevel level = newest_feature_level;

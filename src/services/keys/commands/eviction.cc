@@ -79,14 +79,21 @@ uint64_t keys_in_bytes(const Head& head, uint64_t bytes) {
   return bytes / (bytes_each + 1);
 }
 
-Status check_room(Keyspace& keys, std::span<const BytesView> arguments) {
+Result<bool> is_full(Keyspace& keys) {
+  const uint64_t bytes_max = keys.head.settings.bytes_max;
+  if (bytes_max == 0 || keys.head.stored_bytes <= bytes_max || evictable_keys(keys.head) > 0) return false;
+  TRY(const uint64_t used, used_bytes(keys));
+  return used > bytes_max;
+}
+
+Status check_room(Keyspace& keys, std::span<const BytesView> arguments, bool may_exceed) {
+  if (may_exceed && keys.head.settings.policy == EvictionPolicy::none) return {};
   const uint64_t bytes_max = keys.head.settings.bytes_max;
   // Making room for it would evict all other keys, and then the value itself.
   if (std::ranges::any_of(arguments, [&](BytesView each) { return each.size() > std::max<uint64_t>(bytes_max, 1024); }))
     return fail(ErrorCode::no_space, "the value is larger than 'maxmemory'.");
-  if (keys.head.stored_bytes <= bytes_max || evictable_keys(keys.head) > 0) return {};
-  TRY(const uint64_t used, used_bytes(keys));
-  if (used <= bytes_max) return {};
+  TRY(const bool is_refused, may_exceed ? false : is_full(keys));
+  if (!is_refused) return {};
   return fail(ErrorCode::no_space, "command not allowed when used memory > 'maxmemory'.");
 }
 

@@ -16,8 +16,11 @@ Result<uint64_t> used_bytes(Keyspace& keys);
 uint64_t evictable_keys(const Head& head);
 /// How many keys of the average size take so many bytes.
 uint64_t keys_in_bytes(const Head& head, uint64_t bytes);
-/// For a command that needs room. Errors: no_space, where the group is full and nothing can be evicted.
-Status check_room(Keyspace& keys, std::span<const BytesView> arguments);
+/// The group is above its maxmemory, and nothing can be evicted.
+Result<bool> is_full(Keyspace& keys);
+/// For a command that needs room. Errors: no_space, for a value that is too large, or if is_full() without
+/// `may_exceed`.
+Status check_room(Keyspace& keys, std::span<const BytesView> arguments, bool may_exceed);
 
 using Hand = Head::Hand;
 /// At most so many, the best first, from a sample of five times as many. Without `uses`, which not all replicas agree

@@ -334,7 +334,8 @@ Status fcall(Call& call) {
   if (!library) return fail(ErrorCode::corrupt, "the library {} is missing", owner);
   const auto is_wanted = [wanted = folded(name)](const proto::Function& each) { return is_word(each.name(), wanted); };
   const proto::Function& function = *std::find_if(library->functions().begin(), library->functions().end(), is_wanted);
-  const bool writes = std::count(function.flags().begin(), function.flags().end(), "no-writes") == 0;
+  const auto has_flag = [&](BytesView flag) { return std::ranges::count(function.flags(), flag) > 0; };
+  const bool writes = !has_flag("no-writes");
   if (writes && !call.command.has(flag::logged))
     return refuse("ERR Can not execute a script with write flag using *_ro command.");
   const Arguments given = call.rest();
@@ -345,7 +346,8 @@ Status fcall(Call& call) {
                   .source = [&] { return source_of(library->code()); },
                   .keys = keys,
                   .arguments = arguments,
-                  .access = writes ? LuaCall::Access::write : LuaCall::Access::read},
+                  .access = writes ? LuaCall::Access::write : LuaCall::Access::read,
+                  .flags = {.is_declared = true, .no_writes = !writes, .allow_oom = has_flag("allow-oom")}},
                  call.reply);
 }
 

@@ -2,9 +2,10 @@
 #include "services/keys/commands/scripts.h"
 
 #include "engine/base/ascii.h"
+#include "services/keys/commands/eviction.h"
 #include "services/keys/commands/grants.h"
 #include "services/keys/commands/table.h"
-#include "services/keys/script/script.h"
+#include "services/keys/script/shebang.h"
 
 namespace asterism::keys::scripts {
 
@@ -12,6 +13,7 @@ namespace {
 
 /// Of scripts that only EVAL has brought, so that a program that makes one for each call does not fill the disk.
 constexpr uint64_t evaluated_lifetime_ms = 24 * 3600 * 1000;
+constexpr BytesView out_of_memory = "OOM command not allowed when used memory > 'maxmemory'.";
 
 /// Its first byte says whether the script declares that it does not write.
 Result<Key> keep(Call& call, BytesView source, uint64_t expiry_ms) {
@@ -24,6 +26,31 @@ Result<Key> keep(Call& call, BytesView source, uint64_t expiry_ms) {
   key.expiry_ms = expiry_ms;
   TRY_STATUS(key.save());
   return key;
+}
+
+/// As in Redis, a script is not stopped for maxmemory once it has written, and it can catch the error before that.
+Status execute_for_script(const Command& command, Arguments arguments, Caller& caller, Keyspace& keys,
+                          resp::Reply& reply) {
+  if (caller.level < script_oom_feature_level) return execute(command, arguments, caller, keys, reply);
+  if (command.has(flag::grows) && !caller.may_exceed_maxmemory) {
+    TRY(const bool is_full, eviction::is_full(keys));
+    if (is_full) {
+      reply.error(out_of_memory);
+      return {};
+    }
+  }
+  caller.may_exceed_maxmemory |= command.has(flag::writes);
+  return execute(command, arguments, caller, keys, reply);
+}
+
+/// A script that declares flags and may write is refused as a whole, unless one of them is allow-oom.
+Status admit_by_flags(Call& call, const LuaCall& lua) {
+  const bool may_write = lua.access == LuaCall::Access::write;
+  if (call.caller.level < script_oom_feature_level || !lua.flags.is_declared || !may_write) return {};
+  TRY(const bool is_refused, lua.flags.allow_oom ? false : eviction::is_full(call.keys));
+  if (is_refused) return refuse("{}", out_of_memory);
+  call.caller.may_exceed_maxmemory = true;
+  return {};
 }
 
 Status run_for_script(Arguments arguments, Caller& caller, Keyspace& keys, LuaCall::Access access, resp::Reply& reply) {
@@ -41,7 +68,7 @@ Status run_for_script(Arguments arguments, Caller& caller, Keyspace& keys, LuaCa
   else if (access == LuaCall::Access::read && command->has(flag::writes | flag::logged))
     reply.error("ERR Write commands are not allowed from read-only scripts.");
   else
-    return execute(*command, arguments, caller, keys, reply);
+    return execute_for_script(*command, arguments, caller, keys, reply);
   return {};
 }
 
@@ -50,12 +77,15 @@ Status run(Call& call, Key& stored) {
   // Also where the script is compiled already, since the read costs the same on all replicas only then.
   TRY(const Bytes value, stored.read());
   const bool may_write = call.command.has(flag::logged) && value[0] == 0;
+  BytesView source = BytesView(value).substr(1);
+  TRY(const script::Flags flags, script::take_shebang(source));
   return run_lua(call,
                  {.name = stored.name(),
                   .source = [&] { return value.substr(1); },
                   .keys = keys,
                   .arguments = call.rest(),
-                  .access = may_write ? LuaCall::Access::write : LuaCall::Access::read},
+                  .access = may_write ? LuaCall::Access::write : LuaCall::Access::read,
+                  .flags = flags},
                  call.reply);
 }
 
@@ -126,6 +156,7 @@ Result<Arguments> take_script_keys(Call& call) {
 }
 
 Status run_lua(Call& call, const LuaCall& lua, resp::Reply& reply) {
+  TRY_STATUS(scripts::admit_by_flags(call, lua));
   Caller& caller = call.caller;
   const uint32_t database = caller.database;
   const bool may_block = std::exchange(caller.may_block, false);
@@ -144,6 +175,7 @@ Status run_lua(Call& call, const LuaCall& lua, resp::Reply& reply) {
   caller.database = database;
   caller.may_block = may_block;
   caller.is_in_script = false;
+  caller.may_exceed_maxmemory = false;
   return ran;
 }
 

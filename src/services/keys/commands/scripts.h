@@ -2,6 +2,7 @@
 #pragma once
 
 #include "services/keys/commands/call.h"
+#include "services/keys/script/script.h"
 
 namespace asterism::keys {
 
@@ -14,11 +15,12 @@ struct LuaCall {
   Arguments keys{}, arguments{};
   /// What redis.call may do.
   Access access = Access::none;
+  script::Flags flags{};
 };
 
 /// `numkeys` and so many keys.
 Result<Arguments> take_script_keys(Call& call);
-/// Errors: those of script::run().
+/// Errors: those of script::run(); invalid_argument (OOM), if its flags do not let it begin above maxmemory.
 Status run_lua(Call& call, const LuaCall& lua, resp::Reply& reply);
 
 }  // namespace asterism::keys

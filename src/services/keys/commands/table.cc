@@ -37,7 +37,7 @@ Status admit(Call& call) {
     return fail(ErrorCode::no_space,
                 "command not allowed while the disk is nearly full; delete keys or add disk space");
   if (command.has(flag::grows) && keys.head.settings.bytes_max != 0)
-    TRY_STATUS(eviction::check_room(keys, call.arguments));
+    TRY_STATUS(eviction::check_room(keys, call.arguments, caller.may_exceed_maxmemory));
   if (!caller.is_sharded()) return {};
   for (const BytesView key : command.keys_in(call.arguments))
     if (const uint32_t slot = resp::slot_of(key); slot < caller.first_slot || slot >= caller.end_slot)

@@ -15,7 +15,8 @@ std::string name_of(BytesView source);
 
 /// What the line `#!lua flags=…` declares.
 struct Flags {
-  bool no_writes = false;
+  bool is_declared = false;  // the script has that line
+  bool no_writes = false, allow_oom = false;
 };
 
 /// Compiles the script. Errors: invalid_argument with Redis's text, which begins with its code ("ERR …").

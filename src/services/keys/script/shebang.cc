@@ -17,11 +17,13 @@ BytesView take_shebang_word(BytesView& line) {
 }
 
 Status read_shebang_flags(BytesView list, Flags& flags) {
-  static constexpr BytesView without_effect[] = {"allow-oom", "allow-stale", "no-cluster", "allow-cross-slot-keys"};
+  static constexpr BytesView without_effect[] = {"allow-stale", "no-cluster", "allow-cross-slot-keys"};
   for (const auto part : std::views::split(list, ',')) {
     const BytesView flag(part.begin(), part.end());
     if (flag == "no-writes")
       flags.no_writes = true;
+    else if (flag == "allow-oom")
+      flags.allow_oom = true;
     else if (std::ranges::count(without_effect, flag) == 0)
       return fail(ErrorCode::invalid_argument, "ERR Unexpected flag in script shebang: {}", flag);
   }
@@ -37,6 +39,7 @@ Result<Flags> take_shebang(BytesView& source) {
   if (end == BytesView::npos) return fail(ErrorCode::invalid_argument, "ERR Invalid script shebang");
   BytesView line = source.substr(0, end);
   source.remove_prefix(end);
+  flags.is_declared = true;
 
   const BytesView engine = take_shebang_word(line);
   if (engine != "#!lua")
