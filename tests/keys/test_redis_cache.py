@@ -261,3 +261,14 @@ def test_a_scan_pages_a_hash_of_large_fields(client):
     for number in range(100):
         client.hset("pages", number, bytes(200_000))
     assert sorted(int(field) for field, _ in client.hscan_iter("pages", count=10)) == list(range(100))
+
+
+@pytest.mark.parametrize("length", [64, 65])
+def test_a_scan_pages_a_small_key_unless_all_in_it_is_short(client, length):
+    members = [b"%0*d" % (length, number) for number in range(100)]
+    client.hset("values", mapping=dict(enumerate(members)))
+    client.sadd("set", *members)
+    client.zadd("ranks", dict.fromkeys(members, 1))
+    for scan, name in (client.hscan, "values"), (client.sscan, "set"), (client.zscan, "ranks"):
+        assert len(scan(name, count=10)[1]) == (100 if length == 64 else 10)
+    assert sorted(value for _, value in client.hscan_iter("values", count=10)) == members

@@ -10,8 +10,9 @@ namespace asterism::keys {
 
 namespace {
 
-/// SCAN gives so many members in one reply whatever its COUNT, as Redis does for its small encodings.
+/// SCAN gives so many short members in one reply whatever its COUNT, as Redis does for its small encodings.
 constexpr uint64_t scanned_at_once = 128;
+constexpr size_t short_member_bytes_max = 64;
 
 Bytes hash_key(uint32_t hash) {
   Bytes key = "m";
@@ -48,6 +49,19 @@ Result<bool> is_set_of_integers(Call& call, Key& key) {
   TRY_STATUS(key.members.visit(
       0, size, [&](BytesView at, BytesView) { return are_integers = resp::parse_integer(member_in(at)).has_value(); }));
   return are_integers;
+}
+
+Result<bool> is_scanned_at_once(Call& call, Key& key) {
+  const uint64_t size = member_count(key);
+  if (size > scanned_at_once) return false;
+  if (call.caller.level < paged_members_feature_level) return true;
+  bool are_short = true;
+  TRY_STATUS(key.members.visit(0, size, [&](BytesView at, BytesView stored) {
+    ByteReader value(stored);
+    if (key.type == Type::hash) value.varint();  // the field's place in the order of insertion
+    return are_short = std::max(member_in(at).size(), value.rest().size()) <= short_member_bytes_max;
+  }));
+  return are_short;
 }
 
 void order_integers(std::vector<Tree::Item>& items) {
@@ -103,7 +117,9 @@ Status scan_members(Call& call, Type type, WriteValue write_value) {
       options.cursor > UINT32_MAX ? size : key.members.rank_of(hash_key(static_cast<uint32_t>(options.cursor))));
   uint64_t to = size, cursor = 0;
   TRY(const bool has_integers, is_set_of_integers(call, key));
-  if (!has_integers && size > scanned_at_once && options.count < size - from) {
+  const bool may_be_paged = !has_integers && options.count < size - from;
+  TRY(const bool is_whole, may_be_paged ? is_scanned_at_once(call, key) : true);
+  if (!is_whole) {
     // Members with equal hashes come in one reply.
     TRY(const Tree::Item last, key.members.at(from + options.count - 1));
     const uint32_t next_hash = load_big_endian<uint32_t>(last.key.data() + 1) + 1;
