@@ -6,6 +6,7 @@ import itertools
 import os
 import random
 import socket
+import timeit
 
 import pytest
 import redis
@@ -272,3 +273,19 @@ def test_a_scan_pages_a_small_key_unless_all_in_it_is_short(client, length):
     for scan, name in (client.hscan, "values"), (client.sscan, "set"), (client.zscan, "ranks"):
         assert len(scan(name, count=10)[1]) == (100 if length == 64 else 10)
     assert sorted(value for _, value in client.hscan_iter("values", count=10)) == members
+
+
+def test_scans_do_not_pass_expired_keys_again_and_again(tmp_path):
+    def seconds_of(call):
+        return min(timeit.repeat(call, number=1, repeat=10))
+
+    # In the shared cluster, the deletions of earlier tests bring a compaction about.
+    with Cluster(tmp_path / "data", nodes=1, port_offset=OTHER_PORT_OFFSET) as cluster:
+        client = connect(cluster)
+        client.set("left", 1)
+        before = seconds_of(client.scan)
+        for first in range(0, 100_000, 10_000):
+            client.eval("for i = ARGV[1], ARGV[1] + 9999 do redis.call('set', i, 1, 'px', 3000) end", 0, first)
+        wait_until(lambda: client.dbsize() == 1, 60, "the expiry")
+        assert client.scan() == (0, [b"left"]) and client.randomkey() == b"left"
+        assert max(seconds_of(client.scan), seconds_of(client.randomkey)) < before + 0.005

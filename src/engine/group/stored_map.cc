@@ -16,6 +16,8 @@ constexpr uint64_t get_work = 10, seek_work = 30, visit_work = 2, change_work = 
 constexpr uint64_t tombstones_at_once = 256;
 /// The same for removals that are held.
 constexpr uint64_t held_removals_remembered = 32;
+/// Of one scan, so that it does not push out the ranges that other scans need.
+constexpr size_t gaps_remembered_max = EmptyRanges::ranges_max / 2;
 /// A checkpoint that takes more slices is written in parts. It waits for its turn only after entries of many slices.
 constexpr uint64_t slices_written_at_once = 2, slices_worth_waiting = 8;
 /// With more changes, a search among them would miss the processor's caches. The lower limit holds while few of them
@@ -78,7 +80,7 @@ Result<std::optional<Bytes>> StoredMap::get(BytesView wanted) const {
   return value;
 }
 
-/// Lets an iterator that has paused go on. Says whether it had.
+/// Lets an iterator that has paused go on, behind the empty range that it has entered. Says whether it had.
 bool StoredMap::pass_tombstones(KeyValueStore::Iterator& stored) const {
   bool has_paused = false;
   while (!stored.valid()) {
@@ -86,7 +88,7 @@ bool StoredMap::pass_tombstones(KeyValueStore::Iterator& stored) const {
     if (!paused_at) break;
     has_paused = true;
     spend_work(seek_work + tombstones_at_once * visit_work);
-    stored.seek(*paused_at);
+    stored.seek(key(generation_, entry_kind, empty_.skip(BytesView(*paused_at).substr(prefix_bytes + 1))));
   }
   return has_paused;
 }
@@ -107,28 +109,39 @@ Status StoredMap::scan(BytesView from, BytesView to, const Visit& visit) const {
                                       .upper = key(generation_, entry_kind, to),
                                       .skips_max = tombstones_at_once});
   stored.seek_first();
-  bool has_found_any = false;
-  const auto note_found = [&](BytesView key) {
-    if (!std::exchange(has_found_any, true) && has_passed_many) empty_.add(from, key);
+  // The gap is the range between the last key that was visited and the next.
+  Bytes gap_from(from);
+  size_t gaps_left = gaps_remembered_max;
+  uint64_t held_removals = 0;  // in the gap
+  const auto end_gap = [&](BytesView key) {
+    if (std::exchange(has_passed_many, false) && gaps_left > 0) {
+      --gaps_left;
+      empty_.add(gap_from, key);
+    }
+    held_removals = 0;
+    if (gaps_left > 0) gap_from.assign(key).push_back('\0');
   };
-  for (uint64_t steps = 1;; ++steps) {
+  while (true) {
     spend_work(visit_work);
-    has_passed_many |= (!stored.valid() && pass_tombstones(stored)) || steps == held_removals_remembered;
+    has_passed_many |= !stored.valid() && pass_tombstones(stored);
     const bool more = stored.valid();
     if (!more) TRY_STATUS(stored.status());
     const BytesView next = more ? stored.key().substr(prefix_bytes + 1) : BytesView();
     if (held != held_end && (!more || held->first <= next)) {
       if (more && held->first == next) stored.next();
       const auto& [key, change] = *held++;
-      if (!change.value) continue;
-      note_found(key);
+      if (!change.value) {
+        has_passed_many |= ++held_removals == held_removals_remembered;
+        continue;
+      }
+      end_gap(key);
       if (!visit(key, *change.value)) return {};
     } else if (more) {
-      note_found(next);
+      end_gap(next);
       if (!visit(next, stored.value())) return {};
       stored.next();
     } else {
-      note_found(to);
+      end_gap(to);
       return {};
     }
   }

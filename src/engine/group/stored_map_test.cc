@@ -144,6 +144,35 @@ TEST(StoredMap, ScansPassHeldRemovalsOnce) {
   }(rig));
 }
 
+TEST(StoredMap, ScansPassTheTombstonesBetweenAFewKeysOnce) {
+  TestRig rig;
+  rig.run([](TestRig& on) -> Task<void> {
+    const auto store = co_await open_small_store(on);
+    StoredMap map(*store, ShardId{1});
+    const auto write_all = [&](const std::optional<Bytes>& value) {
+      for (int i = 0; i < 20'000; ++i) must(map.write(fmt::format("{:05}", i), i == 5 || i == 9000 ? "left" : value));
+      map.commit(map.applied() + 1);
+      map.checkpoint();
+    };
+    write_all("v");
+    write_all(std::nullopt);
+    Contents left{{"00005", "left"}, {"09000", "left"}};
+    const auto work_of_scan = [&] {
+      const uint64_t before = thread_work.counted;
+      EXPECT_EQ(contents_of(map), left);
+      return thread_work.counted - before;
+    };
+    const uint64_t first = work_of_scan();
+    EXPECT_LT(work_of_scan(), first / 10);
+    for (const char* key : {"04000", "15000", "19999"}) {
+      must(map.write(key, left[key] = "new"));
+      map.commit(map.applied() + 1);
+      map.checkpoint();
+      work_of_scan();
+    }
+  }(rig));
+}
+
 TEST(StateStore, WritesBlobFilesAgainWhenMostOfTheirValuesAreDeleted) {
   TestRig rig;
   rig.run([](TestRig& on) -> Task<void> {
