@@ -5,11 +5,13 @@ import concurrent.futures
 import itertools
 import os
 import random
+import re
 import socket
 import timeit
 
 import pytest
 import redis
+import requests
 
 from cluster import OTHER_PORT_OFFSET, SENTINEL_PORT, Cluster, command, wait_until
 from keys import REAL_PORT, connect, connect_to_slots, primary, real_redis, wait_for_blocked
@@ -49,6 +51,26 @@ def test_a_cache_stays_within_maxmemory(cluster, client, policy):
     assert 850 < client.dbsize() < 1030 and connect(cluster, 2).config_get("maxmemory") == {"maxmemory": "1048576"}
     assert (len(client.keys("kept *")) == 100) == policy.startswith("volatile")
     assert command("verify", "--data", cluster.data).returncode == 0
+
+
+def discarded(cluster):
+    """By reason, of all nodes."""
+    counts = collections.Counter()
+    for node in cluster.nodes:
+        page = requests.get(f"http://{node['address']}:{node['http']}/metrics", timeout=30).text
+        for reason, count in re.findall(r'^asterism_redis_discarded_total{.*reason="(\w+)".*} (\d+)', page, re.M):
+            counts[reason] += int(count)
+    return counts
+
+
+def test_evicted_and_expired_keys_are_counted_once_and_logged(cluster, client):
+    before = discarded(cluster)
+    fill(client, range(5), px=1)
+    wait_until(lambda: client.dbsize() == 0, 10, "the expiry")
+    limit(client, "100kb", "allkeys-lru")
+    fill(client, range(300))
+    wait_until(lambda: discarded(cluster) - before == {"expired": 5, "evicted": 300 - client.dbsize()}, 10, "the counters")
+    assert any("are evicted because of maxmemory" in cluster.log(node) for node in range(3))
 
 
 def test_without_eviction_a_full_server_takes_only_what_frees_room(client):

@@ -14,7 +14,7 @@ asterism_folder(keys DEPENDS command LIBRARIES OpenSSL::Crypto protobuf::libprot
                 APART json commands/json_key commands/json_reads commands/json_writes
                 COLD cli service simulation upload redis/move_routes redis/routes zookeeper/routes zookeeper/words
                      redis/acl_commands redis/activity_commands redis/all_nodes redis/client_commands
-                     redis/config_commands redis/large_calls
+                     redis/config_commands redis/discards redis/large_calls
                      redis/info_commands redis/sentinel redis/sentinel_commands redis/snapshots redis/sync_commands)
 # Replicas on processors with and without fused multiplication must get the same distances.
 target_compile_options(asterism_keys PRIVATE -ffp-contract=off)

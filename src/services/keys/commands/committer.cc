@@ -20,6 +20,7 @@ Status Committer::store(Keyspace& keys) {
   head_ = keys.head;
   has_replaced_database |= keys.has_replaced_database;
   counts.expired += keys.counts.expired;
+  if (keys.counts.expired > 0) on_discard(Discard::expired, keys.counts.expired);
   for (const Bytes& subject : keys.subjects) notify_(subject);
   return {};
 }
@@ -54,7 +55,10 @@ Status Committer::announce(const Keyspace& committed) {
     Keyspace keys(map_, head_, committed.now_ms);
     const Status published = events::publish(keys, some);
     // The remaining events would be as costly, and are lost too.
-    if (!published && published.error().code == ErrorCode::too_large) break;
+    if (!published && published.error().code == ErrorCode::too_large) {
+      on_discard(Discard::event, some.size() + rest.size());
+      break;
+    }
     TRY_STATUS(published);
     keys.draft.budget.report_work();
     TRY_STATUS(store(keys));
@@ -126,6 +130,7 @@ Status Committer::evict_down_to(uint64_t bytes, const proto::Victims& victims, u
     if (key.exists() && key.version() == victim.version() && is_allowed) {
       TRY_STATUS(keys.remove_for(key, {'e', "evicted"}));
       ++counts.evicted;
+      on_discard(Discard::evicted, 1);
       if (uses != nullptr) uses->forget(victim.database(), victim.name());
     }
     keys.draft.budget.report_work();

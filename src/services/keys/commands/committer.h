@@ -2,6 +2,7 @@
 // evicts. Pure.
 #pragma once
 
+#include "services/keys/commands/discard.h"
 #include "services/keys/keys.pb.h"
 #include "services/keys/store/keyspace.h"
 
@@ -31,6 +32,7 @@ class Committer {
   /// No part of the replicated state.
   KeyCounts counts;
   KeyUses* uses = nullptr;
+  std::function<void(Discard what, uint64_t count)> on_discard = [](Discard, uint64_t) {};
 
  private:
   Status store(Keyspace& keys);

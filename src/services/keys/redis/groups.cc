@@ -39,11 +39,17 @@ KeyGroups::KeyGroups(const ServiceContext& context)
                                     .room = room_,
                                     .cache = cache_,
                                     .uses_bytes = context_.memory_bytes,
-                                    .on_nearly_full = [this](uint32_t group) { begin_evicting(group); }};
+                                    .on_nearly_full = [this](uint32_t group) { begin_evicting(group); },
+                                    .on_discard = std::bind_front(&KeyGroups::note_discard, this, of.number)};
              if (of.number == standalone_group) shared.on_write = [this](BytesView key) { note_write(key); };
              return std::make_shared<Machine>(of, shared);
            }),
       tasks_(context.executor) {}
+
+void KeyGroups::note_discard(uint32_t group, Discard what, uint64_t count) {
+  // The sum over all nodes must count a key once.
+  if (set_.is_leader(group)) discards_.note(what, count);
+}
 
 void KeyGroups::note_write(BytesView key) {
   if (watchers_.empty()) return;

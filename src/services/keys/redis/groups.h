@@ -4,6 +4,7 @@
 #include "front/feeds/watchers.h"
 #include "front/groups/group_set.h"
 #include "front/service/service.h"
+#include "services/keys/redis/discards.h"
 #include "services/keys/redis/machine.h"
 
 namespace asterism::keys {
@@ -62,6 +63,8 @@ class KeyGroups {
   Task<OutcomePtr> read_replica(uint32_t group, const Calls& calls, Stage::Mode mode, Stage::Room room);
   bool lacks_disk() const { return room_.is_lacking(); }
 
+  Discards& discards() { return discards_; }
+  const Discards& discards() const { return discards_; }
   GroupSet& set() { return set_; }
   void stop() {
     is_stopped_ = true;
@@ -85,11 +88,13 @@ class KeyGroups {
   Task<void> ask_all(uint32_t group);
   Task<Status> ask(uint32_t group, std::vector<Read>& reads, Bytes question);
   void begin_evicting(uint32_t group);
+  void note_discard(uint32_t group, Discard what, uint64_t count);
   void note_write(BytesView key);
   Task<void> evict(uint32_t group);
 
   const ServiceContext& context_;
   DiskRoom room_{context_.member};
+  Discards discards_{context_};
   RecordCache cache_;
   Watchers watchers_{context_.member, key_watch_method};
   GroupSet set_;

@@ -188,8 +188,9 @@ Task<void> Link::follow_backlog() {
 
 void Link::flush_or_drop() {
   const bool is_crowded = server_.memory.used() > Subscribers::backlogs_bytes_max;
-  if (pipeline_.backlog() > (is_crowded ? read_ahead_bytes : subscriber_backlog_bytes_max)) return close();
-  flush();
+  if (pipeline_.backlog() <= (is_crowded ? read_ahead_bytes : subscriber_backlog_bytes_max)) return flush();
+  if (!pipeline_.closed()) server_.groups.discards().note(Discard::subscriber, 1);
+  close();
 }
 
 void Link::close() {

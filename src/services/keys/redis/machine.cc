@@ -43,6 +43,7 @@ Machine::Machine(const Context& context, const Shared& shared)
       records_(map(), shared.cache),
       uses_(shared.uses_bytes / (context.number == standalone_group ? 1 : slot_groups)) {
   committer_.uses = &uses_;
+  committer_.on_discard = shared.on_discard;
   records_.on_write = shared.on_write;
 }
 

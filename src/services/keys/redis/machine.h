@@ -32,6 +32,8 @@ class Machine final : public GroupMachine {
     size_t uses_bytes = 0;
     /// Called behind an entry that leaves the group above eviction::high_bytes().
     std::function<void(uint32_t group)> on_nearly_full;
+    /// Called on every replica.
+    std::function<void(Discard what, uint64_t count)> on_discard;
     /// For feeds: gets each key of the map that is written, and an empty one when any may have changed. May be unset.
     std::function<void(BytesView key)> on_write{};
   };

@@ -34,6 +34,7 @@ class RedisService final : public Service {
 
   void report(MetricsPage& page) const override {
     connections_.report(page, "redis", "Redis");
+    server_.groups.discards().report(page);
     page.gauge("asterism_redis_blocked_clients", "Redis clients of this node that wait for a key.", server_.blocked);
     page.gauge("asterism_redis_memory_bytes", "Requests and replies on their way through this node.",
                server_.memory.used());

@@ -189,9 +189,14 @@ Task<void> Subscribers::wait_for_readers() {
 void Subscribers::lose(uint64_t holder) {
   if (holder != holder_) return;
   holder_ = 0;
+  std::set<uint64_t> lost;
   for (const ByName& names : std::exchange(by_kind_, {}))
     for (const auto& [name, listeners] : names)
-      for (const auto& [id, listener] : listeners) listener.subscriber->lose();
+      for (const auto& [id, listener] : listeners) {
+        listener.subscriber->lose();
+        lost.insert(id);
+      }
+  groups_.discards().note(Discard::subscriber, lost.size());
 }
 
 }  // namespace asterism::keys

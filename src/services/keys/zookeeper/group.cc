@@ -167,7 +167,11 @@ Task<void> Group::expire_overdue() {
     proposals.push_back(propose(command, executor.now() + timekeeper_step_limit));
   }
   // A session whose expiry fails is overdue again at the next tick.
-  for (auto& proposal : proposals) (void)co_await std::move(proposal);
+  for (auto& proposal : proposals) {
+    if (!co_await std::move(proposal)) continue;
+    expired_sessions_.add(1, member_.options.log, executor.now(),
+                          [] { return "sessions of ZooKeeper have expired, with their ephemeral znodes"; });
+  }
 }
 
 }  // namespace asterism::keys::zookeeper

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "front/groups/group_set.h"
+#include "front/service/discard_counter.h"
 #include "services/keys/zookeeper/expiry.h"
 
 namespace asterism::keys::zookeeper {
@@ -28,6 +29,8 @@ class Group {
   /// Whether a znode has changed behind the zxid; false at the deadline. Errors: those of GroupSet::wait.
   Task<Result<bool>> wait_for_change(int64_t zxid, Instant deadline);
   Task<std::vector<std::string>> verify(Instant deadline) { return set_.verify(deadline); }
+  /// That this node has let expire.
+  uint64_t expired_sessions() const { return expired_sessions_.total(); }
 
  private:
   class Machine;
@@ -41,6 +44,7 @@ class Group {
 
   Member& member_;
   Expiry expiry_;
+  DiscardCounter expired_sessions_;
   /// Of this node's latest takeover, in which expiry_ began.
   uint64_t token_ = 0;
   group::Term term_{};

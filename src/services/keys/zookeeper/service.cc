@@ -32,6 +32,8 @@ class ZooKeeperService final : public Service {
     page.gauge("asterism_zookeeper_watches", "Watches of this node's ZooKeeper clients.",
                static_cast<double>(server_.rounds.watches().size()));
     page.counter("asterism_zookeeper_events_total", "Watch events that this node has sent.", server_.events);
+    page.counter("asterism_zookeeper_expired_sessions_total", "Sessions that this node has ended for their timeout.",
+                 server_.group.expired_sessions());
   }
 
   /// Without the built-in znodes.
