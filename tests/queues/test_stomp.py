@@ -29,6 +29,27 @@ def test_a_message_arrives_with_its_headers(cluster, kind):
     assert api(cluster, "GET", "queues", "/", kind.__name__).json()["messages"] == 0
 
 
+def test_headers_that_would_give_a_wrong_result_are_refused(cluster):
+    Stomp(cluster).call("SEND", "stays", destination="browsed")
+    assert "browser" in str(Stomp(cluster).call("SUBSCRIBE", destination="browsed", id="s", browser="true"))
+    assert "not supported" in str(Stomp(cluster).call("SEND", "x", destination="browsed", AMQ_SCHEDULED_CRON="0 * * * *"))
+    assert api(cluster, "GET", "queues", "/", "browsed").json()["messages_ready"] == 1
+    client = Stomp(cluster)
+    assert client.call("SUBSCRIBE", destination="/topic/echo", id="s", no_local="true") is None
+    assert "no-local" in cluster.log(0) and client.call("UNSUBSCRIBE", id="s") is None
+
+
+@pytest.mark.parametrize("header, value", [("activemq.exclusive", "true"), ("x-single-active-consumer", "true"),
+                                           ("activemq.priority", "5"), ("x-priority", "5")])
+def test_one_subscriber_gets_all_by_its_header(cluster, header, value):
+    client = Stomp(cluster)
+    client.call("SUBSCRIBE", destination=header, id="chosen", **{header: value})
+    client.call("SUBSCRIBE", destination=header, id="other")
+    for body in "abcd":
+        client.call("SEND", body, destination=header)
+    assert {client.next("MESSAGE").headers["subscription"] for _ in range(4)} == {"chosen"}
+
+
 def test_acknowledgements_prefetch_and_transactions(cluster):
     client = Stomp(cluster)
     for command, more in [("BEGIN", {}), ("SEND", {"destination": "work", "body": "never"}), ("ABORT", {}), ("BEGIN", {}),

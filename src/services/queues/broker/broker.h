@@ -32,6 +32,11 @@ struct Broker {
   Task<Status> check_protocols_level() const { return context.member.wait_for_level(protocols_feature_level); }
   /// Errors: too_large.
   Status check_large_bodies_level() const;
+  /// Says in the log that something which a client has asked for has no effect, once for each text. The text is a
+  /// constant.
+  void warn_once(std::string_view text) {
+    if (warned.insert(text).second) context.log.warning("{}", text);
+  }
 
   const ServiceContext context;
   MemoryShare memory{context.memory_bytes};
@@ -49,6 +54,7 @@ struct Broker {
   std::map<std::string, uint16_t> ports;  // on which this node listens, by their names
   // By clients of this node.
   uint64_t published = 0, delivered = 0;
+  std::set<std::string_view> warned;
 };
 
 }  // namespace asterism::queues

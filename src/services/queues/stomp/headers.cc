@@ -36,8 +36,9 @@ constexpr BytesView other_headers[] = {"destination",
 constexpr BytesView numeric_arguments[] = {"x-message-ttl",      "x-expires",      "x-max-length",
                                            "x-max-length-bytes", "x-max-priority", "x-delivery-limit"};
 constexpr BytesView text_arguments[] = {"x-dead-letter-exchange", "x-dead-letter-routing-key", "x-overflow",
-                                        "x-queue-type"};
+                                        "x-queue-type", "x-dead-letter-strategy"};
 constexpr uint64_t time_ms_max = INT64_MAX / 4000;
+constexpr BytesView single_consumer_header = "x-single-active-consumer";
 
 std::optional<Bytes> text_from(const Field& field) {
   if (field.integer()) return fmt::to_string(*field.integer());
@@ -49,6 +50,9 @@ std::optional<Bytes> text_from(const Field& field) {
 }  // namespace
 
 Result<Sent> Sent::from(const Frame& send, WallTime now) {
+  const bool repeats = send.header("AMQ_SCHEDULED_REPEAT").value_or("0") != "0";
+  if (repeats || !send.header("AMQ_SCHEDULED_CRON").value_or("").empty())
+    return fail(ErrorCode::unsupported, "AMQ_SCHEDULED_REPEAT and AMQ_SCHEDULED_CRON are not supported");
   Sent sent{.message = {.body = send.body,
                         .group = send.header("JMSXGroupID").value_or(""),
                         .deduplication_id = send.header(deduplication_header).value_or("")}};
@@ -109,6 +113,8 @@ Status add_message(const Message& message, Frame& frame) {
   return {};
 }
 
+bool is_true(std::optional<BytesView> header) { return header == "true" || header == "True"; }
+
 Result<FieldTable> queue_arguments(const Frame& frame) {
   FieldTable arguments;
   for (const BytesView name : numeric_arguments) {
@@ -117,6 +123,8 @@ Result<FieldTable> queue_arguments(const Frame& frame) {
   }
   for (const BytesView name : text_arguments)
     if (const auto text = frame.header(name)) arguments.set(name, Field::of_text(*text));
+  if (is_true(frame.header(single_consumer_header)) || is_true(frame.header("activemq.exclusive")))
+    arguments.set(single_consumer_header, Field::of_flag(true));
   return arguments;
 }
 

@@ -20,5 +20,7 @@ struct Sent {
 Status add_message(const Message& message, Frame& frame);
 /// The arguments of queues among the headers, for one that the frame makes. Errors: invalid_argument.
 Result<FieldTable> queue_arguments(const Frame& frame);
+/// RabbitMQ also takes Python's spelling.
+bool is_true(std::optional<BytesView> header);
 
 }  // namespace asterism::queues::stomp

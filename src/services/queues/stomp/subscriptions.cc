@@ -15,8 +15,13 @@ Result<BytesView> id_in(const Frame& frame) {
   return frame.required(frame.header("id") || !frame.header("destination") ? "id" : "destination");
 }
 
-/// RabbitMQ also takes Python's spelling.
-bool is_true(std::optional<BytesView> header) { return header == "true" || header == "True"; }
+Result<int64_t> consumer_priority_in(const Frame& frame) {
+  const BytesView digits = frame.header("x-priority").value_or(frame.header("activemq.priority").value_or("0"));
+  int64_t priority = 0;
+  const auto [end, error] = std::from_chars(digits.begin(), digits.end(), priority);
+  if (error == std::errc() && end == digits.end()) return priority;
+  return fail(ErrorCode::invalid_argument, "the priority of a subscription must be an integer");
+}
 
 }  // namespace
 
@@ -47,6 +52,18 @@ Subscription Subscriptions::subscription_in(const Frame& frame) const {
   return named;
 }
 
+/// Refusing these would lock out clients that get the right messages, such as a queue's only consumer.
+Task<void> Subscriptions::warn_of_ignored_headers(const Frame& frame, Destination source) {
+  Broker& broker = link_.broker;
+  if (is_true(frame.header("exclusive"))) broker.warn_once("STOMP's header exclusive has no effect");
+  if (!source.is_queue() && (is_true(frame.header("no-local")) || is_true(frame.header("activemq.noLocal"))))
+    broker.warn_once("STOMP's headers no-local and activemq.noLocal have no effect");
+  if (!source.is_queue() || !is_true(frame.header("activemq.exclusive"))) co_return;
+  const auto queue = co_await broker.groups.describe(queue_name(link_.session.vhost(), source.key));
+  if (queue && !queue->definition().policy().single_active_consumer())
+    broker.warn_once("STOMP's header activemq.exclusive has no effect on a queue that was created without it");
+}
+
 Task<Status> Subscriptions::subscribe(const Frame& frame) {
   CO_TRY(const BytesView address, frame.required("destination"));
   CO_TRY(const BytesView id, id_in(frame));
@@ -54,11 +71,18 @@ Task<Status> Subscriptions::subscribe(const Frame& frame) {
   if (mode != "auto" && mode != "client" && mode != "client-individual")
     co_return fail(ErrorCode::invalid_argument, "the header 'ack' must be auto, client or client-individual");
   if (subscribed_.contains(id)) co_return fail(ErrorCode::invalid_argument, "the subscription '{}' exists already", id);
+  // The client would take the messages that it means only to look at.
+  if (is_true(frame.header("browser")))
+    co_return fail(ErrorCode::unsupported, "the header 'browser' is not supported: browse with JMS or AMQP 1.0");
+  proto::Consumer wanted;
+  CO_TRY(const int64_t priority, consumer_priority_in(frame));
+  wanted.set_priority(priority);
   CO_TRY(const auto prefetch,
          frame.number(frame.header("prefetch-count") ? "prefetch-count" : "activemq.prefetchSize", UINT32_MAX));
   CO_TRY(const Destination named, Destination::parse(address, kind_in(frame, "subscription-type")));
   CO_TRY(FieldTable arguments, queue_arguments(frame));
   CO_TRY(const Destination source, co_await link_.destinations.resolve(named, Permission::read, arguments));
+  co_await warn_of_ignored_headers(frame, source);
   Inbox::Consumer consumer{.tag = Bytes(id), .queue = source.key, .no_ack = mode == "auto"};
   consumer.prefetch =
       prefetch == 0 ? window_max
@@ -66,25 +90,25 @@ Task<Status> Subscriptions::subscribe(const Frame& frame) {
   if (frame.header("consumer-window-size") == "0") consumer.prefetch = 1;
   Subscribed subscribed{
       .destination = Bytes(address), .is_queue = source.is_queue(), .is_cumulative = mode == "client"};
-  Bytes selector(frame.header("selector").value_or(""));
-  if (!source.is_queue()) {
-    Subscription wanted = subscription_in(frame);
-    wanted.source = source;
-    wanted.selector = std::exchange(selector, {});
-    wanted.arguments = std::move(arguments);
-    subscribed.is_temporary = wanted.queue.empty();
-    if (wanted.naming == Subscription::Naming::chosen) subscribed.own_source = source;
-    CO_TRY(consumer.queue, co_await link_.destinations.subscribe(std::move(wanted)));
+  const Bytes selector(frame.header("selector").value_or(""));
+  if (source.is_queue()) {
+    wanted.set_selector(selector);
+  } else {
+    Subscription subscription = subscription_in(frame);
+    subscription.source = source;
+    subscription.selector = selector;
+    subscription.arguments = std::move(arguments);
+    subscribed.is_temporary = subscription.queue.empty();
+    if (subscription.naming == Subscription::Naming::chosen) subscribed.own_source = source;
+    CO_TRY(consumer.queue, co_await link_.destinations.subscribe(std::move(subscription)));
   }
-  co_return co_await consume(std::move(consumer), std::move(subscribed), std::move(selector));
+  co_return co_await consume(std::move(consumer), std::move(subscribed), std::move(wanted));
 }
 
-Task<Status> Subscriptions::consume(Inbox::Consumer consumer, Subscribed subscribed, Bytes selector) {
+Task<Status> Subscriptions::consume(Inbox::Consumer consumer, Subscribed subscribed, proto::Consumer wanted) {
   if (subscribed_.size() >= Inbox::consumers_max)
     co_return fail(ErrorCode::too_large, "a connection has at most {} subscriptions", Inbox::consumers_max);
-  proto::Consumer wanted;
   wanted.set_window(consumer.prefetch);
-  wanted.set_selector(std::move(selector));
   CO_TRY(Inbox::Consumer * added, co_await inbox_.consume(std::move(consumer), std::move(wanted)));
   subscribed_[added->tag] = std::move(subscribed);
   inbox_.start(*added);
@@ -96,7 +120,7 @@ Task<Result<Bytes>> Subscriptions::reply_queue(Bytes address) {
     co_return found->second.queue;
   CO_TRY(const Bytes queue, co_await link_.destinations.make_temporary_queue());
   CO_TRY_STATUS(co_await consume({.tag = address, .queue = queue, .no_ack = true, .prefetch = standard_prefetch},
-                                 {.destination = address, .is_temporary = true}, ""));
+                                 {.destination = address, .is_temporary = true}, {}));
   co_return queue;
 }
 

@@ -61,7 +61,8 @@ class Subscriptions {
 
   Subscription subscription_in(const Frame& frame) const;
   Task<Result<Bytes>> stored_queue(const Frame& frame, Subscription named);
-  Task<Status> consume(Inbox::Consumer consumer, Subscribed subscribed, Bytes selector);
+  Task<Status> consume(Inbox::Consumer consumer, Subscribed subscribed, proto::Consumer wanted);
+  Task<void> warn_of_ignored_headers(const Frame& frame, Destination source);
   Status send_message(const Inbox::Waiting& next);
   void requeue(Subscribed& subscribed, Sender::Settlement kind);
 
