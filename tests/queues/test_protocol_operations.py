@@ -1,6 +1,7 @@
 """SQS, SNS, AMQP 1.0 and STOMP with logins, TLS, backups, and below their feature level."""
 
 import concurrent.futures
+import json
 import shutil
 import ssl
 
@@ -42,6 +43,13 @@ def test_roles_log_in_and_sign_over_tls(tmp_path):
                 code_of(ada.send_message, QueueUrl=secret.url, MessageBody="x"),
                 code_of(ada.set_queue_attributes, QueueUrl=orders.url, Attributes={"DelaySeconds": "1"})} == {"AccessDenied"}
         assert code_of(signed("sns", "a,da").create_topic, Name="news") == "AuthorizationError"
+        deny = {"Effect": "Deny", "Principal": {"AWS": "a,da"}, "Action": "*"}
+        policy = json.dumps({"Statement": [deny]})
+        assert code_of(orders.set_queue_attributes, Attributes={"Policy": policy}) == "InvalidAttributeValue"
+        assert code_of(signed("sns", "admin").create_topic, Name="news", Attributes={"Policy": policy}) == "InvalidParameter"
+        only_tls = json.dumps({"Statement": {**deny, "Condition": {"Bool": {"aws:SecureTransport": "false"}}}})
+        orders.set_queue_attributes(Attributes={"Policy": only_tls, "SqsManagedSseEnabled": "true"})
+        assert "Policy of SQS and SNS has no effect" in cluster.log(0) and "nothing is encrypted" in cluster.log(0)
         guessing = client("sqs", cluster, key=("admin", "guessed"), authority=authority)
         assert code_of(guessing.list_queues) == "SignatureDoesNotMatch"
 

@@ -2,6 +2,7 @@
 
 #include <boost/json.hpp>
 
+#include "engine/base/ascii.h"
 #include "services/queues/aws/envelope.h"
 #include "services/queues/store/named_policies.h"
 
@@ -82,6 +83,30 @@ Checked<void> Call::check_visible(std::string_view kind, BytesView name) const {
 Checked<void> Call::check_disk() const {
   if (!endpoint.broker.groups.lacks_disk()) return {};
   return std::unexpected(Fault("ServiceUnavailable", "The node is low on disk, and takes no messages.", 503));
+}
+
+/// The usual statement that demands TLS denies nothing to a cluster's clients that have it.
+static bool denies_access(const json::value& statement) {
+  if (!statement.is_object() || Parameters(statement.get_object()).text("Effect") != "Deny") return false;
+  boost::system::error_code error;
+  return statement.find_pointer("/Condition/Bool/aws:SecureTransport", error) == nullptr;
+}
+
+Status Call::admit_attribute(BytesView name, BytesView value) const {
+  Broker& broker = endpoint.broker;
+  const bool encrypts =
+      name == "KmsMasterKeyId" ? !value.empty() : name == "SqsManagedSseEnabled" && folded(value) == "true";
+  if (encrypts) broker.warn_once("a client of SQS or SNS has asked for encryption, but nothing is encrypted on disk");
+  if (name != "Policy" || value.empty()) return {};
+  boost::system::error_code error;
+  const json::value policy = json::parse(value, error);
+  const json::value* listed = policy.find_pointer("/Statement", error);
+  const bool denies = listed != nullptr && (listed->is_array() ? std::ranges::any_of(listed->get_array(), denies_access)
+                                                               : denies_access(*listed));
+  if (denies && broker.context.logins != nullptr)
+    return fail(ErrorCode::invalid_argument, "A policy cannot deny access here: revoke the permissions of the role");
+  broker.warn_once("the attribute Policy of SQS and SNS has no effect: the permissions of roles decide");
+  return {};
 }
 
 Task<Answer> Call::with_queue(Permission permission, UseQueue use) {

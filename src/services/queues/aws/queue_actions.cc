@@ -37,6 +37,14 @@ Checked<void> add_tags(QueueAttributes& attributes, const Pairs& given) {
   return {};
 }
 
+Checked<void> admit_attributes(const Call& call, const Pairs& given) {
+  for (const auto& [name, value] : given)
+    if (const Status admitted = call.admit_attribute(name, value); !admitted)
+      return fault("InvalidAttributeValue", "Invalid value for the parameter {}. Reason: {}.", name,
+                   admitted.error().message);
+  return {};
+}
+
 Task<Checked<void>> check_dead_letter_queue(Call& call, Bytes source, const QueueAttributes& attributes) {
   const std::optional<Redrive> redrive = attributes.redrive();
   if (!redrive) co_return Checked<void>();
@@ -71,6 +79,7 @@ Task<Answer> create_queue(Call& call) {
   CO_TRY_STATUS(call.session.check(Permission::create, queue_resources, name));
   QueueAttributes wanted(Bytes(name), "");
   CO_TRY_STATUS(wanted.set(given, true, call.endpoint.now()));
+  CO_TRY_STATUS(admit_attributes(call, given));
   CO_TRY_STATUS(add_tags(wanted, call.parameters.pairs(call.parameters.map("tags").empty() ? "Tags" : "tags")));
   CO_TRY_STATUS(co_await check_dead_letter_queue(call, Bytes(name), wanted));
   auto existing = co_await call.endpoint.describe(Bytes(name));
@@ -171,6 +180,7 @@ Task<Answer> set_queue_attributes(Call& call) {
   const auto set = [&](QueueAttributes& attributes) { return attributes.set(given, false, call.endpoint.now()); };
   QueueAttributes changed = queue->attributes;
   CO_TRY_STATUS(set(changed));
+  CO_TRY_STATUS(admit_attributes(call, given));
   if (call.parameters.map("Attributes").contains("RedrivePolicy"))
     CO_TRY_STATUS(co_await check_dead_letter_queue(call, queue->name().name(), changed));
   co_return co_await change_queue(call, set);

@@ -30,7 +30,8 @@ Checked<void> add_topic_tags(const Call& call, FieldTable& arguments) {
   return {};
 }
 
-Checked<void> set_topic_attribute(FieldTable& arguments, BytesView topic, BytesView name, BytesView value) {
+Checked<void> set_topic_attribute(const Call& call, FieldTable& arguments, BytesView topic, BytesView name,
+                                  BytesView value) {
   const bool is_flag = name == "ContentBasedDeduplication" && is_fifo(topic);
   const bool is_feedback =
       name.size() < 64 && (name.ends_with("FeedbackRoleArn") || name.ends_with("FeedbackSampleRate"));
@@ -41,6 +42,8 @@ Checked<void> set_topic_attribute(FieldTable& arguments, BytesView topic, BytesV
     return invalid_parameter("AttributeName");
   if (is_flag && folded(value) != "true" && folded(value) != "false")
     return invalid_parameter("{}: Invalid value [{}]. Must be true or false.", name, value);
+  if (const Status admitted = call.admit_attribute(name, value); !admitted)
+    return invalid_parameter("{}: {}.", name, admitted.error().message);
   put_sns_attribute(arguments, name, is_flag ? folded(value) : value);
   return {};
 }
@@ -81,7 +84,7 @@ Task<Answer> create_topic(Call& call) {
     co_return invalid_parameter("Topic Name");
   FieldTable wanted;
   for (const auto& [attribute, value] : call.parameters.pairs("Attributes"))
-    if (attribute != "FifoTopic") CO_TRY_STATUS(set_topic_attribute(wanted, name, attribute, value));
+    if (attribute != "FifoTopic") CO_TRY_STATUS(set_topic_attribute(call, wanted, name, attribute, value));
   CO_TRY_STATUS(add_topic_tags(call, wanted));
   CO_TRY_STATUS(call.session.check(Permission::create, exchange_resources, name));
   if (!co_await find_topic(call, name)) {
@@ -154,7 +157,7 @@ Task<Answer> change_topic(Call& call, std::string_view parameter, std::function<
 
 Task<Answer> set_topic_attributes(Call& call) {
   return change_topic(call, "TopicArn", [&call](Topic& topic) {
-    return set_topic_attribute(topic.arguments, topic.name, call.parameters.text("AttributeName").value_or(""),
+    return set_topic_attribute(call, topic.arguments, topic.name, call.parameters.text("AttributeName").value_or(""),
                                call.parameters.text("AttributeValue").value_or(""));
   });
 }
