@@ -1,5 +1,6 @@
 """CQL tables, keys, queues and PostgreSQL's tables as SQL's sources and sinks."""
 
+import collections
 import datetime
 import decimal
 import json
@@ -326,6 +327,43 @@ def test_a_view_writes_keys_messages_files_and_rows_of_a_database(cluster, postg
     assert take_messages(cluster, "large") == [{"city": "it's"}, {"city": "Oslo"}]
     sql("CREATE TABLE archive (amount int) WITH (file = '/archive/sold', format = 'json')")
     assert sql("SELECT * FROM archive ORDER BY 1") == [(1,), (1,), (2,)]
+
+
+def test_a_sink_gets_no_state_of_a_view_that_is_filled_or_compared(cluster, postgres, sql):
+    postgres.execute("""CREATE TABLE bills (id int PRIMARY KEY); INSERT INTO bills SELECT generate_series(1, 5000);
+                        CREATE TABLE payments (n int PRIMARY KEY, id int); INSERT INTO payments SELECT -id, id FROM bills""")
+    sql("""CREATE TABLE bills () WITH (database = 'shop'); CREATE TABLE payments () WITH (database = 'shop');
+           CREATE MATERIALIZED VIEW unpaid WITH (queue = 'unpaid') AS
+             SELECT id FROM bills b WHERE NOT EXISTS (SELECT FROM payments p WHERE p.id = b.id);
+           CREATE MATERIALIZED VIEW paid AS TABLE payments;
+           CREATE MATERIALIZED VIEW paid_sum WITH (topic = 'paid_sum') AS SELECT sum(id) FROM paid""")
+    assert take_messages(cluster, "unpaid") == []
+    # A rewrite of the table is found only by a comparison, which takes several pages.
+    postgres.execute("ALTER TABLE payments ALTER id TYPE int USING id + 5000 * (id % 1000 = 0)::int")
+    sql("REFRESH MATERIALIZED VIEW unpaid; REFRESH MATERIALIZED VIEW paid_sum")
+    assert take_messages(cluster, "unpaid") == [{"id": n} for n in range(1000, 5001, 1000)]
+    before = sum(range(5001))
+    sums = collections.Counter((row["sum"], row["_diff"]) for _, row in consume(cluster, "paid_sum"))
+    assert sums == {(before, 1): 1, (before, -1): 1, (before + 25000, 1): 1}
+    sql("DROP TABLE bills, payments CASCADE")
+
+
+@pytest.mark.parametrize("source", ["plain", "topic", "keys", "file"])
+def test_a_sink_gets_only_the_filled_state_of_each_kind_of_source(cluster, sql, tmp_path, source):
+    name, count, pad = f"large_{source}", 6000, "x" * 500
+    options = {"plain": "", "topic": f"WITH (topic = '{name}')", "keys": f"WITH (keys = '{name}:*')",
+               "file": f"WITH (file = '/{name}.csv')"}
+    if source == "file":
+        (tmp_path / "rows").write_text("n,pad\n" + "".join(f"{n},{pad}\n" for n in range(count)))
+        must(cluster, "fs", "put", tmp_path / "rows", f"/{name}.csv")
+    sql(f"CREATE TABLE {name} (n int, pad text) {options[source]}")
+    if source == "keys":
+        keys.connect(cluster).eval(f"for n = 1, {count} do redis.call('hset', '{name}:' .. n, 'n', n) end", 0)
+    if source in ("plain", "topic"):
+        sql(f"INSERT INTO {name} SELECT n, '{pad}' FROM generate_series(1, {count}) n")
+    sql(f"CREATE MATERIALIZED VIEW {name}_count WITH (queue = '{name}') AS SELECT count(*) FROM {name}")
+    assert take_messages(cluster, name) == [{"count": count}]
+    sql(f"DROP TABLE {name} CASCADE")
 
 
 def test_a_view_waits_while_its_sink_refuses_rows(cluster, postgres, sql):

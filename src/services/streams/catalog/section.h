@@ -20,6 +20,8 @@ inline constexpr FeatureLevel join_tags_feature_level = 18;
 inline constexpr FeatureLevel drafts_feature_level = 18;
 /// Source.watermark; in stored plans Timed, Closing and the functions of window_clocks.cc; what flows keep for these.
 inline constexpr FeatureLevel time_feature_level = 18;
+/// Held output in a flow's map: see flow/held_output.h.
+inline constexpr FeatureLevel held_output_feature_level = 19;
 
 /// Used by one core. The member must outlive it.
 class CatalogSection final : public MetadataSection {

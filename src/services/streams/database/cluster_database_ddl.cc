@@ -108,7 +108,7 @@ Task<SqlStatus> check_followed(const ServiceContext& context, const Schema& sche
   co_return SqlStatus();
 }
 
-/// Writes the progress and the data of a view to a reserved store, without its outbox.
+/// Writes the progress and the data of a view to a reserved store, without its output.
 Task<SqlStatus> write_copy(FlowClient& client, uint32_t flow, StoreId store, proto::Progress progress,
                            RangeReader data) {
   // It is filled once it stands where the views of its new flow do.
@@ -116,6 +116,9 @@ Task<SqlStatus> write_copy(FlowClient& client, uint32_t flow, StoreId store, pro
   progress.clear_outbox_end();
   progress.clear_outbox_records();
   progress.clear_refused_entry();
+  progress.clear_is_holding();
+  progress.clear_held_rows();
+  progress.clear_released_to();
   progress.clear_row_spans();
   PairListWriter moved;
   moved.add(layout::progress(store), progress.SerializeAsString());
@@ -125,7 +128,7 @@ Task<SqlStatus> write_copy(FlowClient& client, uint32_t flow, StoreId store, pro
     CO_TRY(auto pairs, read_pair_list(page));
     for (auto& [key, value] : pairs) {
       key.replace(0, prefix.size(), prefix);
-      if (!key.starts_with(layout::outbox(store))) moved.add(key, value);
+      if (!key.starts_with(layout::outbox(store)) && !key.starts_with(layout::held(store))) moved.add(key, value);
     }
     proto::Write write;
     write.mutable_copy()->set_store(store);

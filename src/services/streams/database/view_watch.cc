@@ -83,10 +83,7 @@ std::string deleted_history(const Schema& schema, const Entry& view, const proto
 void fill_status(const Entry& entry, const proto::StoreReport& report, RelationStatus& status) {
   const proto::Progress& progress = report.progress();
   status.state = entry.is_table() || progress.is_filled() ? "running" : "filling";
-  const auto is_compared = [](const proto::InputProgress& input) {
-    return input.passes_begun() > input.passes_ended();
-  };
-  if (std::ranges::any_of(progress.inputs(), is_compared)) status.state = "filling";
+  if (is_in_pass(progress) || progress.is_holding()) status.state = "filling";
   if (!report.problem().empty()) status.state = "waiting";
   const std::string& failure = progress.failure().empty() ? progress.source_fault() : progress.failure();
   if (!failure.empty()) status.state = "failed";
@@ -99,7 +96,7 @@ void fill_status(const Entry& entry, const proto::StoreReport& report, RelationS
   status.errors = static_cast<uint64_t>(progress.errors());
   status.late_rows = progress.late_rows();
   status.records = progress.records();
-  status.unsent_records = progress.outbox_records() - report.sink().sent_records();
+  status.unsent_records = progress.outbox_records() - report.sink().sent_records() + progress.held_rows();
   status.disk_bytes = report.disk_bytes();
 }
 
@@ -141,6 +138,11 @@ bool have_passes_ended(const proto::Request::Report& question, const proto::Repl
     const auto input = static_cast<int>(pass.input());
     return input < inputs.size() && inputs[input].passes_ended() >= pass.number();
   });
+}
+
+/// Whether later steps add to the outbox for the view's present rows.
+bool has_output_to_add(const proto::Progress& progress) {
+  return progress.has_resend_from() || progress.held_rows() > 0;
 }
 
 /// No user sees a copy, so its view shows what it costs and what it waits for.
@@ -209,7 +211,7 @@ Task<SqlStatus> ViewWatch::wait(const Requester& requester, const Schema& schema
       if (problem.empty()) problem = reply.stores(i).problem();
     }
     if (own.progress().is_filled() && lag == 0 && !outbox_end && have_passes_ended(question, reply) &&
-        !(to_present && own.progress().has_resend_from()))
+        !(to_present && has_output_to_add(own.progress())))
       outbox_end = to_present ? own.progress().outbox_end() : 0;
     if (outbox_end && own.sink().next_entry() >= *outbox_end) co_return SqlStatus();
 

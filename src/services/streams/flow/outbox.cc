@@ -163,16 +163,12 @@ Status find_other_row(const Entry& view, const RecordForm& form, const Row& remo
   });
 }
 
-/// `are_changes`: otherwise the rows are stored ones.
-Status add_upserts(const Entry& view, const SortedWeights& rows, bool are_changes, Overlay& overlay,
-                   OutboxWriter& out) {
+Status add_upserts(const Entry& view, const SortedWeights& rows, const Overlay& overlay, OutboxWriter& out) {
   const RecordForm form(view);
   std::map<std::pair<bool, Bytes>, std::pair<proto::Outgoing::Record, BytesView>> by_key;
   for (const auto& [encoded, weight] : rows) {
     TRY(const Row row, decoded_row(encoded));
     const proto::Outgoing::Record key = form.key_of(row);
-    if (are_changes && view.definition.sink().has_key_index())
-      TRY_STATUS(add_to_key_index(view, key.key(), encoded, weight, overlay));
     auto& record = by_key.try_emplace({key.has_null_key(), key.key()}, key, encoded).first->second.first;
     if (weight > 0) record.set_value(form.value_of(row));
   }
@@ -203,8 +199,29 @@ Status add_outbox_copies(const Entry& view, const SortedWeights& rows, int sign,
   return {};
 }
 
-Status add_entries(const Entry& view, const SortedWeights& rows, bool are_changes, WallTime now,
-                   proto::Progress& progress, Overlay& overlay) {
+}  // namespace
+
+Result<std::vector<Bytes>> sink_keys_of(const Entry& view, const SortedWeights& rows) {
+  if (view.definition.sink().key().empty()) return std::vector<Bytes>(rows.size());
+  const RecordForm form(view);
+  std::vector<Bytes> keys;
+  for (const auto& [encoded, weight] : rows) {
+    TRY(const Row row, decoded_row(encoded));
+    keys.push_back(form.key_of(row).key());
+  }
+  return keys;
+}
+
+Status update_key_index(const Entry& view, const SortedWeights& rows, Overlay& overlay) {
+  if (!view.definition.sink().has_key_index() || view.definition.sink().key().empty()) return {};
+  TRY(const std::vector<Bytes> keys, sink_keys_of(view, rows));
+  for (size_t i = 0; i < rows.size(); ++i)
+    TRY_STATUS(add_to_key_index(view, keys[i], rows[i].first, rows[i].second, overlay));
+  return {};
+}
+
+Status fill_outbox(const Entry& view, const SortedWeights& rows, WallTime now, proto::Progress& progress,
+                   Overlay& overlay) {
   if (rows.empty()) return {};
   // A table keeps the write with the latest time, so that must grow whatever the leaders' clocks say.
   progress.set_outbox_time_us(std::max(now.us, progress.outbox_time_us() + 1));
@@ -213,16 +230,9 @@ Status add_entries(const Entry& view, const SortedWeights& rows, bool are_change
     TRY_STATUS(add_outbox_copies(view, rows, -1, out));
     TRY_STATUS(add_outbox_copies(view, rows, 1, out));
   } else {
-    TRY_STATUS(add_upserts(view, rows, are_changes, overlay, out));
+    TRY_STATUS(add_upserts(view, rows, overlay, out));
   }
   return out.flush();
-}
-
-}  // namespace
-
-Status fill_outbox(const Entry& view, const SortedWeights& rows, WallTime now, proto::Progress& progress,
-                   Overlay& overlay) {
-  return add_entries(view, rows, true, now, progress, overlay);
 }
 
 Status refill_outbox(const Entry& view, WallTime now, proto::Progress& progress, Overlay& overlay) {
@@ -239,7 +249,7 @@ Status refill_outbox(const Entry& view, WallTime now, proto::Progress& progress,
   }));
   SortedWeights rows;
   for (const Bytes& row : page) rows.emplace_back(row, 1);
-  return add_entries(view, rows, false, now, progress, overlay);
+  return fill_outbox(view, rows, now, progress, overlay);
 }
 
 bool needs_key_index(const proto::Definition& view) {

@@ -11,9 +11,14 @@ namespace asterism::streams {
 /// Changes of weights, in the order of their rows by append_row().
 using SortedWeights = std::vector<std::pair<BytesView, int64_t>>;
 
-/// Adds entries for one step's changes, which the overlay has already. With a key, each key that changed yields one of
-/// its rows, or no value. Otherwise each copy of a row yields a record, retractions first; a queue gets none of these.
-/// Keys and values are JSON objects, but for a sink of keys (FeedSink::Row) and one with Sink.value. Errors: too_large.
+/// For each row its key in the view's sink. The keys are empty if the sink has none. Errors: corrupt.
+Result<std::vector<Bytes>> sink_keys_of(const Entry& view, const SortedWeights& rows);
+/// Applies one step's changes to the index of Sink.has_key_index, if the view has one. Errors: too_large, corrupt.
+Status update_key_index(const Entry& view, const SortedWeights& rows, Overlay& overlay);
+/// Adds entries for changes that the view's rows and its key index have already. With a key, each key that changed
+/// yields one of its rows, or no value. Otherwise each copy of a row yields a record, retractions first; a queue gets
+/// none of these. Keys and values are JSON objects, but for a sink of keys (FeedSink::Row) and one with Sink.value.
+/// Errors: too_large.
 Status fill_outbox(const Entry& view, const SortedWeights& rows, WallTime now, proto::Progress& progress,
                    Overlay& overlay);
 /// Adds entries for a page of the view's rows from Progress.resend_from on, and advances that.

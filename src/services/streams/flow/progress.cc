@@ -25,6 +25,11 @@ std::vector<const Entry*> views_of(const Schema& schema, uint32_t flow) {
   return views;
 }
 
+bool is_in_pass(const proto::Progress& progress) {
+  return std::ranges::any_of(
+      progress.inputs(), [](const proto::InputProgress& input) { return input.passes_begun() > input.passes_ended(); });
+}
+
 uint64_t digest_of(const TopicAccess::Record& record) {
   Bytes parts;
   ByteWriter out(parts);

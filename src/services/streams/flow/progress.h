@@ -18,6 +18,9 @@ Result<AllProgress> read_progress(const OrderedMap& map);
 /// The flow's materialized views, each after those that it reads.
 std::vector<const Entry*> views_of(const Schema& schema, uint32_t flow);
 
+/// Whether the view is comparing all rows of a source in another service with its own.
+bool is_in_pass(const proto::Progress& progress);
+
 /// Of the record's key, value and time. It is stored.
 uint64_t digest_of(const TopicAccess::Record& record);
 

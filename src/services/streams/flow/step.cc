@@ -11,7 +11,7 @@ namespace {
 /// Of the views that are restored, a page each.
 Status resend_rows(const StepOrder& order, StepState& state) {
   for (auto& [id, view] : state.views)
-    if (view.progress.has_resend_from() && !order.lacks_disk)
+    if (view.progress.has_resend_from() && !view.progress.is_holding() && !order.lacks_disk)
       TRY_STATUS(refill_outbox(*view.entry, order.now, view.progress, state.overlay));
   return {};
 }
@@ -28,7 +28,11 @@ SqlResult<StepResult> try_step(const StepOrder& order, const std::optional<SqlEr
   } else {
     TRY(result.outcomes, take_writes(order, refusal, state));
   }
-  TRY(result.published, state.finish({.now = order.now, .writes_blocks = order.writes_blocks}));
+  TRY(result.published, state.finish({.now = order.now,
+                                      .writes_blocks = order.writes_blocks,
+                                      .holds_output = order.holds_output,
+                                      .releases_output = order.writes.empty() && !order.lacks_disk,
+                                      .awaiting_pass = order.news.awaiting_pass}));
   result.parts = state.overlay.parts(order.part_bytes);
   return result;
 }

@@ -40,6 +40,8 @@ struct SourceNews {
   std::vector<TopicPage> live{};
   std::optional<FilePage> file{};
   std::vector<FeedWork> feeds{};
+  /// Views that may have missed changes of a source, whose pass has not begun. Output that they hold stays held.
+  std::set<StoreId> awaiting_pass{};
   /// Views that cannot go on, each with the reason.
   std::map<RelationId, std::string> failures{};
   std::map<StoreId, Refusal> refusals{};
@@ -63,6 +65,8 @@ struct StepOrder {
   bool writes_blocks = false;
   /// Every node can read the tagged rows of joins.
   bool writes_tags = false;
+  /// Every node knows held output.
+  bool holds_output = false;
   /// Rows in one wave: fewer after a wave has passed a limit.
   size_t wave_rows = wave_rows_max;
   size_t part_bytes = step_part_bytes;

@@ -3,6 +3,7 @@
 #include <deque>
 
 #include "services/streams/defects.h"
+#include "services/streams/flow/held_output.h"
 #include "services/streams/flow/layout.h"
 #include "services/streams/flow/step.h"
 #include "services/streams/source/feed_decoder.h"
@@ -166,6 +167,11 @@ Result<size_t> compare_some(const StepOrder& order, const FeedBatch& batch, std:
 
 SqlResult<std::optional<FeedPlace>> read_feed(const StepOrder& order, const FeedWork& work, StepState& state) {
   const FeedBatch& batch = *work.batch;
+  // Otherwise passes that follow one another would keep all output from a sink.
+  const auto releases = [](const auto& each) {
+    return is_releasing(each.second.progress) && !each.second.has_failed();
+  };
+  if (batch.begins_pass && std::ranges::any_of(state.views, releases)) return work.place;
   std::deque<Mirror> mirrors = mirrors_of(batch, state);
   const size_t bytes_wanted = state.bytes() + order.bytes_wanted();
   WavePace pace(order.writers, order.wave_rows);

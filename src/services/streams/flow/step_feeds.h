@@ -37,7 +37,8 @@ struct FeedWork {
   FeedPlace place{};
 };
 
-/// Takes a wave at least of each batch. Yields StepResult::feed_places.
+/// Takes a wave at least of each batch, but begins no pass while a view releases held output. Yields
+/// StepResult::feed_places.
 SqlResult<std::vector<std::optional<FeedPlace>>> read_feeds(const StepOrder& order, StepState& state);
 
 }  // namespace asterism::streams

@@ -72,5 +72,78 @@ TEST_F(StepOfFeeds, KeepsAnErrorOnlyInTheViewsThatNeedTheColumnAndOnlyWhileItLas
   EXPECT_EQ(progress("sums").inputs(0).passes_ended(), 2u);
 }
 
+/// A view with a sink reads a view of the source.
+class HeldOutputs : public testing::Test, public TestFlow {
+ protected:
+  void create(std::string_view sink, std::string_view query) {
+    define(
+        fmt::format("CREATE TABLE t (n int8) WITH (keys = '*'); CREATE MATERIALIZED VIEW near AS TABLE t;"
+                    "CREATE MATERIALIZED VIEW far WITH ({}) AS {}",
+                    sink, query));
+    settle();
+  }
+
+  int send_batch(FeedBatch batch) {
+    batch.columns = {"n"};
+    batch.readers = {{.view = entry("near").relation->id, .store = entry("near").definition.store()}};
+    return feed(std::move(batch));
+  }
+  /// The rows with the keys from `first` up to `end` get this number, or are removed.
+  void set_rows(int first, int end, std::optional<int> n) {
+    FeedPiece piece{.range = {.from = fmt::format("{:06}", first), .to = fmt::format("{:06}", end)}};
+    for (int key = first; n && key < end; ++key)
+      piece.rows.push_back({.key = fmt::format("{:06}", key), .values = {std::to_string(*n)}});
+    send_batch({.pieces = {std::move(piece)}});
+  }
+
+  /// The records since the last call, as "key=value".
+  std::vector<std::string> take_records() {
+    std::vector<std::string> records;
+    for (; taken_ < progress("far").outbox_end(); ++taken_) {
+      proto::Outgoing outgoing;
+      EXPECT_TRUE(outgoing.ParseFromString(**map.get(layout::outgoing(entry("far").definition.store(), taken_))));
+      for (const auto& record : outgoing.records()) records.push_back(record.key() + "=" + record.value());
+    }
+    return records;
+  }
+
+ private:
+  uint64_t taken_ = 0;
+};
+
+TEST_F(HeldOutputs, ASinkGetsOnlyTheDifferenceOfEachPass) {
+  using Records = std::vector<std::string>;
+  create("topic = 'out'", "SELECT count(*) FROM near");
+  send_batch({.begins_pass = true});
+  set_rows(0, 2, 1);
+  set_rows(2, 3, 1);
+  send_batch({.ends_pass = true});
+  settle();
+  EXPECT_EQ(take_records(), Records{R"(={"count":3,"_diff":1})"});
+
+  send_batch({.begins_pass = true});
+  set_rows(0, 3, std::nullopt);
+  set_rows(3, 4, 1);
+  awaiting_pass = {entry("near").definition.store()};
+  send_batch({.ends_pass = true});
+  settle();
+  EXPECT_EQ(take_records(), Records());
+  awaiting_pass.clear();
+  settle();
+  EXPECT_EQ(take_records(), (Records{R"(={"count":3,"_diff":-1})", R"(={"count":1,"_diff":1})"}));
+}
+
+TEST_F(HeldOutputs, ChangesCancelHeldCopiesAndAPassWaitsForTheRelease) {
+  create("queue = 'out'", "TABLE near");
+  send_batch({.begins_pass = true});
+  set_rows(0, 80'000, 1);
+  set_rows(80'000, 80'001, 2);
+  send_batch({.ends_pass = true});
+  set_rows(80'000, 80'001, std::nullopt);
+  EXPECT_GT(send_batch({.begins_pass = true}), 1);
+  EXPECT_EQ(take_records(), std::vector<std::string>(80'000, R"(={"n":1})"));
+  EXPECT_EQ(progress("far").held_rows(), 0u);
+}
+
 }  // namespace
 }  // namespace asterism::streams

@@ -3,6 +3,7 @@
 #include "engine/base/contains.h"
 #include "engine/storage/prefixed_map.h"
 #include "services/streams/defects.h"
+#include "services/streams/flow/held_output.h"
 #include "services/streams/flow/layout.h"
 #include "services/streams/flow/limits.h"
 #include "services/streams/flow/outbox.h"
@@ -190,6 +191,35 @@ Status StepState::store_progress(StoreId store, const proto::Progress& progress)
   return overlay.put(layout::progress(store), std::move(encoded));
 }
 
+void StepState::note_partial(Stored& view, const Finishing& finishing) const {
+  view.is_partial = !view.progress.is_filled() || is_in_pass(view.progress);
+  view.awaits_pass = finishing.awaiting_pass.contains(view.store());
+  for (const Input& input : view.plan().inputs) {
+    const auto read = views.find(input.relation);
+    if (read == views.end()) continue;
+    view.is_partial |= read->second.is_partial;
+    view.awaits_pass |= read->second.awaits_pass;
+  }
+}
+
+Status StepState::write_output(Stored& view, const SortedWeights& changes, const Finishing& finishing) {
+  proto::Progress& progress = view.progress;
+  TRY_STATUS(update_key_index(*view.entry, changes, overlay));
+  // Each row of a view that only appends is final. Such rows wait in the outbox, where they keep their order.
+  if (view.is_partial && finishing.holds_output && !view.entry->relation->only_appends) progress.set_is_holding(true);
+  const bool holds_changes = progress.is_holding();
+  HeldOutput held(*view.entry, progress, overlay);
+  if (holds_changes) TRY_STATUS(held.hold(changes));
+  // The last state of a view that has failed is never completed.
+  const bool is_complete = !view.is_partial && !view.awaits_pass && !view.has_failed();
+  if (finishing.releases_output && is_complete) progress.set_is_holding(false);
+  if (finishing.releases_output && is_releasing(progress) && !view.has_failed())
+    TRY_STATUS(held.release_page(finishing.now));
+  if (holds_changes) return {};
+  TRY(const SortedWeights rest, held.cancel(changes));
+  return fill_outbox(*view.entry, rest, finishing.now, progress, overlay);
+}
+
 SqlStatus StepState::finish_view(Stored& view, const Finishing& finishing) {
   const SortedWeights changes = sorted(view.rows);
   const SortedWeights error_changes = sorted(view.errors);
@@ -205,7 +235,7 @@ SqlStatus StepState::finish_view(Stored& view, const Finishing& finishing) {
   TRY_STATUS(store_weights(layout::late(view.store()), sorted(view.late)));
   if (view.entry->definition.has_sink()) {
     if (!stored_.contains(view.store())) TRY_STATUS(overlay.put(layout::sink(view.store()), Bytes()));
-    TRY_STATUS(fill_outbox(*view.entry, changes, finishing.now, view.progress, overlay));
+    TRY_STATUS(write_output(view, changes, finishing));
   }
   publish(view.store(), changes);
   return store_progress(view.store(), view.progress);
@@ -213,6 +243,7 @@ SqlStatus StepState::finish_view(Stored& view, const Finishing& finishing) {
 
 SqlResult<StepState::Published> StepState::finish(const Finishing& finishing) {
   for (auto& [id, view] : views) {
+    note_partial(view, finishing);
     // A stored progress says that the view is started.
     if (!view.is_started && !view.has_failed()) continue;
     culprit_ = id;

@@ -25,6 +25,9 @@ class StepState {
     const Entry* entry = nullptr;
     proto::Progress progress{};
     bool is_started = false;  // a view has had its first wave
+    /// finish() sets these, from the view itself and from those that it reads.
+    bool is_partial = false;   // it is being filled, or compared with a source
+    bool awaits_pass = false;  // see SourceNews::awaiting_pass
     /// The changes of weights by append_row(), which finish() stores.
     Weights rows{}, errors{}, late{};
 
@@ -47,6 +50,9 @@ class StepState {
   struct Finishing {
     WallTime now;
     bool writes_blocks = false;
+    bool holds_output = false;
+    bool releases_output = false;  // a step of writes does not
+    std::set<StoreId> awaiting_pass{};
   };
 
   /// The arguments must outlive it. `stored` is what the snapshot has.
@@ -83,6 +89,8 @@ class StepState {
   SqlStatus store_weights(const Bytes& prefix, const SortedWeights& weights);
   SqlStatus store_single(Stored& view, const SortedWeights& rows);
   SqlStatus store_appended(Stored& view, const SortedWeights& rows);
+  void note_partial(Stored& view, const Finishing& finishing) const;
+  Status write_output(Stored& view, const SortedWeights& changes, const Finishing& finishing);
   SqlStatus finish_view(Stored& view, const Finishing& finishing);
   Status store_progress(StoreId store, const proto::Progress& progress);
   void publish(StoreId store, const SortedWeights& rows);

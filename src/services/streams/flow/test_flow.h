@@ -152,6 +152,7 @@ class TestFlow : public TestSchema {
   std::map<RelationId, std::vector<Partition>> topics;
   std::map<RelationId, std::set<int32_t>> idle;
   std::set<PartitionId> stalled;
+  std::set<StoreId> awaiting_pass;
   WallTime now{};
   bool trusts_now = true;
   bool lacks_disk = false;
@@ -170,10 +171,12 @@ class TestFlow : public TestSchema {
             .now = now,
             .trusts_now = trusts_now,
             .defects = defects,
+            .news = {.awaiting_pass = awaiting_pass},
             .writers = writers,
             .lacks_disk = lacks_disk,
             .writes_blocks = writes_blocks,
             .writes_tags = true,
+            .holds_output = true,
             .wave_rows = latest.wave_rows};
   }
 

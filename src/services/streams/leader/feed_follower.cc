@@ -61,6 +61,11 @@ void FeedFollower::note_progress(const AllProgress& progress) {
   }
 }
 
+bool FeedFollower::awaits_pass(StoreId view) const {
+  const auto takes_rows = [&](const Reader& reader) { return reader.of.store == view && reader.of.fault.empty(); };
+  return !has_begun_pass_ && std::ranges::any_of(readers_, takes_rows);
+}
+
 void FeedFollower::want_pass() {
   if (!is_beginning_pass_) changed_.add_all();
 }
@@ -68,6 +73,7 @@ void FeedFollower::want_pass() {
 Task<void> FeedFollower::run() {
   while (true) {
     const Status ended = co_await follow();
+    has_begun_pass_ = false;
     // After wrong_epoch it only has to open the source again.
     if (ended.error().code != ErrorCode::wrong_epoch) problem_ = ended.error().message;
     co_await sleep_for(pauses_.next());
@@ -139,6 +145,7 @@ Task<Status> FeedFollower::begin_pass(const FeedSource& source) {
   is_beginning_pass_ = true;
   co_await offer(std::move(beginning));
   is_beginning_pass_ = false;
+  has_begun_pass_ = true;
   std::vector<size_t> mirrors;
   for (size_t i = 0; i < readers_.size() && !source.shape().is_ordered; ++i) {
     CO_TRY(const Keys first, co_await stored_keys(layout::mirror(readers_[i].of.store, readers_[i].of.input), "", ""));

@@ -28,6 +28,8 @@ class FeedFollower {
   /// Null if it does not serve that input.
   const Reader* find(StoreId store, size_t input) const;
   void note_progress(const AllProgress& progress);
+  /// Whether the view may have missed changes, for which no pass has begun. A view with a fault awaits none.
+  bool awaits_pass(StoreId view) const;
   /// Begins another pass, unless one is beginning.
   void want_pass();
   /// Why the source is not read now. Empty if it is.
@@ -67,6 +69,7 @@ class FeedFollower {
   ChangedKeys changed_;
   std::optional<Pass> pass_;
   bool is_beginning_pass_ = false;
+  bool has_begun_pass_ = false;  // since the source was last opened
   int64_t looked_for_expiry_s_ = 0;
   std::optional<FeedWork> work_;
   std::string problem_;

@@ -49,6 +49,13 @@ void FeedWatch::note_step(uint64_t base_version) {
   if (version_ == base_version) ++version_;
 }
 
+std::set<StoreId> FeedWatch::awaiting_pass() const {
+  std::set<StoreId> views;
+  for (const auto& [view, follower] : by_view_)
+    if (follower->awaits_pass(view)) views.insert(view);
+  return views;
+}
+
 void FeedWatch::want_pass(const proto::Request::Report::Pass& pass) {
   for (auto [each, end] = by_view_.equal_range(pass.store()); each != end; ++each) {
     const FeedFollower::Reader* reader = each->second->find(pass.store(), pass.input());

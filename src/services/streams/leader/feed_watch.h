@@ -19,6 +19,8 @@ class FeedWatch {
   /// This node has committed a step of either kind.
   void note_step(uint64_t base_version);
 
+  /// See SourceNews::awaiting_pass. As of the latest offer().
+  std::set<StoreId> awaiting_pass() const;
   void want_pass(const proto::Request::Report::Pass& pass);
   /// Empty if the view's sources have none.
   std::string problem(StoreId view) const;

@@ -109,6 +109,7 @@ bool FlowRunner::has_source_work(const StepOrder& order) const {
     const proto::Progress& progress = found->second;
     if (progress.has_resend_from()) return true;
     if (!progress.failure().empty()) continue;
+    if (progress.is_holding() || progress.held_rows() > 0) return true;
     if (!progress.is_filled() || has_time_work(order, *view, progress)) return true;
     for (int input = 0; input < progress.inputs_size(); ++input) {
       const auto topic = news.topics.find(view->relation->plan->inputs[static_cast<size_t>(input)].relation);
@@ -148,6 +149,7 @@ Task<SqlStatus> FlowRunner::take_step(bool takes_writes) {
                   .defects = context.defects,
                   .writes_blocks = context.member.cluster.level() >= row_blocks_feature_level,
                   .writes_tags = context.member.cluster.level() >= join_tags_feature_level,
+                  .holds_output = context.member.cluster.level() >= held_output_feature_level,
                   .wave_rows = wave_rows_};
   CO_TRY(order.progress, read_progress(flows_.replica(flow_)->state()));
   order.lacks_disk = lacks_disk_ = flows_.room.is_lacking();
@@ -161,6 +163,7 @@ Task<SqlStatus> FlowRunner::take_step(bool takes_writes) {
     if (!is_unchanged()) co_return SqlStatus();
     order.news.refusals = tenure_->sinks.refusals();
     if (!lacks_disk_) order.news.feeds = tenure_->feeds.offer(*order.schema, order.progress, order.version);
+    order.news.awaiting_pass = tenure_->feeds.awaiting_pass();
   }
   order.now = context.clock.wall_now();
   order.trusts_now = context.clock.is_trusted();

@@ -41,6 +41,8 @@ void SinkSenders::start(const Schema& schema, const AllProgress& progress) {
   for (const auto& [store, each] : progress) {
     const auto view = schema.by_store.find(store);
     if (each.outbox_end() == 0 || view == schema.by_store.end() || sending_.contains(store)) continue;
+    // A sink gets nothing of a view whose first fill has not ended.
+    if (!each.is_filled()) continue;
     sending_[store];
     tasks_.spawn(send_all(schema.entries.at(view->second->relation->id)));
   }

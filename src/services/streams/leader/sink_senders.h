@@ -17,7 +17,7 @@ class SinkSenders {
   SinkSenders(Flows& flows, uint32_t flow, std::function<void()> wake)
       : flows_(flows), flow_(flow), wake_(std::move(wake)), tasks_(flows.context.executor) {}
 
-  /// Starts a sender for each view whose outbox has an entry.
+  /// Starts a sender for each filled view whose outbox has an entry.
   void start(const Schema& schema, const AllProgress& progress);
   /// Empty if the view's latest entry was sent.
   std::string problem(StoreId store) const;
