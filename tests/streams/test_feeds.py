@@ -259,6 +259,32 @@ def test_a_view_follows_changes_of_postgresqls_types(postgres, sql):
     sql("DROP TABLE typed CASCADE")
 
 
+@pytest.fixture(scope="module")
+def citext(postgres):
+    """The name of the type, whose operators are outside the search path."""
+    postgres.execute("CREATE SCHEMA extensions; CREATE EXTENSION citext SCHEMA extensions")
+    return "extensions.citext"
+
+
+@pytest.mark.parametrize("key", ["mail", "team, mail", "mail, team"])
+def test_all_pages_of_a_key_of_an_extensions_type_are_read(postgres, sql, citext, key):
+    postgres.execute(f"""DROP TABLE IF EXISTS members; CREATE TABLE members (team int, mail {citext}, PRIMARY KEY ({key}));
+                         INSERT INTO members SELECT n / 4500, CASE n % 3 WHEN 0 THEN 'U' ELSE 'u' END || lpad(n::text, 6, '0')
+                         FROM generate_series(1, 5000) n""")
+    sql("CREATE TABLE members () WITH (database = 'shop'); CREATE MATERIALIZED VIEW heads AS SELECT count(*) FROM members")
+    counted = sql("TABLE heads")
+    sql("DROP TABLE members CASCADE")
+    assert counted == [(5000,)]
+
+
+def test_a_column_has_the_type_below_all_its_domains(postgres, sql):
+    postgres.execute("""CREATE DOMAIN amount AS int; CREATE DOMAIN price AS amount; CREATE TYPE public.date AS ENUM ('first');
+                        CREATE TABLE priced (p price PRIMARY KEY, d public.date);
+                        INSERT INTO priced VALUES (9, 'first'), (10, 'first')""")
+    sql("CREATE TABLE priced () WITH (database = 'shop')")
+    assert sql("SELECT d, max(p) FROM priced GROUP BY d") == [("first", 10)]
+
+
 def test_arrays_come_from_postgresql_and_go_to_it_and_to_cql(postgres, tables, sql):
     postgres.execute("""CREATE TABLE tagged (id int PRIMARY KEY, tags text[]); CREATE TABLE retagged (LIKE tagged INCLUDING ALL);
                         INSERT INTO tagged VALUES (1, '{b,"a c"}')""")

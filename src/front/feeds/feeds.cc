@@ -1,6 +1,13 @@
 #include "front/feeds/feeds.h"
 
+#include <algorithm>
+
 namespace asterism {
+
+const FeedShape::Column* FeedShape::column(std::string_view name) const {
+  const auto found = std::ranges::find(columns, name, &Column::name);
+  return found == columns.end() ? nullptr : &*found;
+}
 
 Task<Result<std::vector<FeedPiece>>> FeedSource::read(std::vector<FeedRange>, ChangedKeys&) {
   co_return fail(ErrorCode::invalid_argument, "{}", shape_.obstacle);

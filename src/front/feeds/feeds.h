@@ -4,6 +4,7 @@
 // invalid_argument, which last until somebody changes the source or the target; any other may pass.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <optional>
 
@@ -34,8 +35,17 @@ struct FeedName {
 
 struct FeedShape {
   struct Column {
-    std::string name, type;  // the type as pg_type.typname spells it
+    std::string name;
+    /// As pg_type.typname spells it, with "_" before the elements' type in an array. A domain has its base type. A type
+    /// that is not built in has its schema and a dot in front, but for "citext".
+    std::string type;
     bool is_hidden = false;
+    int32_t modifier = -1;  // as pg_attribute.atttypmod
+
+    // How the source's values, or the elements of its arrays, behave beside the bytes of their texts.
+    bool is_string = true;       // any text is taken as it is written
+    bool keeps_equality = true;  // values are equal only if their texts are
+    bool keeps_order = true;     // values sort as their texts do
   };
   std::vector<Column> columns{};
   /// Its rows have further columns of any name.
@@ -46,6 +56,11 @@ struct FeedShape {
   std::string obstacle{};
   /// Its scan gives the keys in their order, so the pieces of a scan leave no gaps.
   bool is_ordered = true;
+  /// The full names of all tables in its place that hold its rows. Empty where a table has only one name.
+  std::vector<std::string> tables{};
+
+  /// Null if it has none of that name.
+  const Column* column(std::string_view name) const;
 };
 
 struct FeedRow {
@@ -105,6 +120,9 @@ class FeedSink {
     FeedName name{};
     uint64_t writer = 0;  // random; the target remembers how many rows it has of each
     std::vector<std::string> columns{}, key{};
+    /// For a database: the columns that come as texts, each with the built-in type that reads them. A row's object has
+    /// these in an object of their own, whose name is empty.
+    std::map<std::string, std::string> text_types{};
   };
   /// For keys, `key` is the name behind the prefix, and `value` the names and values of the fields in turn, each as
   /// ByteWriter::sized() writes it. For the others both are JSON objects.

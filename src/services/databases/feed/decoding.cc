@@ -77,7 +77,8 @@ void Decoding::take_line(std::string_view text, bool is_cut) {
   work_.wake_all();
   for (Follower* follower : followers_) {
     if (!contains(follower->table_.parts, line.table)) continue;
-    const std::optional<std::vector<Bytes>> keys = keys_in(line.columns, follower->table_.key, is_cut);
+    std::optional<std::vector<Bytes>> keys;
+    if (!follower->table_.has_names_in_key) keys = keys_in(line.columns, follower->table_.key, is_cut);
     if (!keys) follower->decoded_.add_all();
     for (const Bytes& key : keys.value_or(std::vector<Bytes>()))
       follower->decoded_.add(FeedRange::of_key(follower->table_.key_tag + key));

@@ -98,7 +98,7 @@ Task<Result<std::unique_ptr<FeedSink>>> open_table_sink(std::shared_ptr<SessionP
                                                         FeedSink::Target target) {
   CO_TRY(const TableDescription table, co_await describe_table(*sessions, target.name));
   for (const std::string& column : target.columns)
-    if (table.column(column) == nullptr)
+    if (table.shape.column(column) == nullptr)
       co_return fail(ErrorCode::invalid_argument, "the table {} needs the column {}", table.table, column);
   auto sink = std::make_unique<PostgresSink>(std::move(target), table, std::move(sessions));
   CO_TRY_STATUS(co_await sink->prepare());

@@ -15,7 +15,7 @@ class PostgresSource final : public FeedSource {
       : ways_(std::move(ways)), name_(std::move(name)), table_(std::move(table)) {
     shape_ = table_.shape;
     for (const std::string& wanted : columns) {
-      const FeedShape::Column* column = table_.column(wanted);
+      const FeedShape::Column* column = shape_.column(wanted);
       // The padding of char(n) does not count in PostgreSQL, but would in text.
       const char* as_text = column != nullptr && column->type == "bpchar" ? " || ''" : "";
       columns_.push_back(column != nullptr ? in_quotes(wanted, '"') + as_text : "NULL");
@@ -39,14 +39,22 @@ class PostgresSource final : public FeedSource {
     co_return page;
   }
 
+  /// A comparison of rows takes one operator for all columns, and a type's own may be outside the search path. So the
+  /// rows behind (a, b) are read as those with a and a greater b, and then those with a greater a.
   Task<Result<FeedPage>> scan(Bytes from) override {
-    const std::string key = fmt::format("{}", fmt::join(table_.key, ", "));
-    const std::string condition = from.empty() ? "true" : fmt::format("({}) > {}", key, key_values(from));
-    const size_t limit = rows_wanted_;
-    CO_TRY(Taken taken, co_await ask(fmt::format("{} ORDER BY {} LIMIT {}", condition, key, limit)));
     FeedPage page;
-    if (!taken.has_ended || taken.rows.size() == limit) page.next = taken.rows.back().key;
-    for (FeedRow& row : taken.rows) page.pieces.push_back(piece_of(std::move(row)));
+    size_t bytes = 0;
+    const size_t rows_max = rows_wanted_;
+    for (size_t columns = from.empty() ? 1 : table_.key.size(); columns > 0 && !page.next; --columns) {
+      const size_t limit = rows_max - page.pieces.size();
+      const std::string condition = from.empty() ? "true" : is_behind(from, columns - 1);
+      CO_TRY(Taken taken,
+             co_await ask(fmt::format("{} ORDER BY t.{} LIMIT {}", condition, fmt::join(table_.key, ", t."), limit)));
+      bytes += taken.bytes;
+      const bool is_full = !taken.has_ended || taken.rows.size() >= limit || (bytes >= page_bytes && columns > 1);
+      for (FeedRow& row : taken.rows) page.pieces.push_back(piece_of(std::move(row)));
+      if (is_full) page.next = page.pieces.back().range.from;
+    }
     co_return page;
   }
 
@@ -78,7 +86,7 @@ class PostgresSource final : public FeedSource {
     CO_TRY_STATUS(co_await decoding->catch_up());
     for (bool is_first = true;; is_first = false) {
       const uint64_t rounds = decoding->rounds();
-      CO_TRY(const TableDescription now, co_await describe_table(*ways_.sessions, name_));
+      CO_TRY(const TableDescription now, co_await describe_table(*ways_.sessions, name_, Described::version));
       if (now.version != table_.version || now.shape.obstacle != shape_.obstacle)
         co_return fail(ErrorCode::wrong_epoch, "{} has changed", table_.table);
       if (is_first) changed.add_all();
@@ -93,6 +101,7 @@ class PostgresSource final : public FeedSource {
   enum class Compared : uint8_t { as_values, as_texts };
   struct Taken {
     std::vector<FeedRow> rows;
+    size_t bytes = 0;
     bool has_ended = false;
   };
 
@@ -104,32 +113,52 @@ class PostgresSource final : public FeedSource {
 
   /// An integer may be wider than its column.
   std::string constant(size_t place, std::string_view text) const {
-    const std::string& type = table_.key_types[place];
+    const std::string& type = table_.key_column(place).type;
     return in_quotes(text, '\'') + (type == "integer" || type == "smallint" ? "::bigint" : "");
   }
 
-  std::string key_values(BytesView key, Compared how = Compared::as_values) const {
+  std::vector<std::string> key_values(BytesView key, Compared how) const {
     std::vector<std::string> values;
     ByteReader in(key.substr(table_.key_tag.size()));
-    for (const std::string& type : table_.key_types)
-      values.push_back(in_quotes(in.sized(), '\'') + (how == Compared::as_values ? "::" + type : ""));
-    return fmt::format("({})", fmt::join(values, ", "));
+    for (size_t place = 0; place < table_.key.size(); ++place) {
+      values.push_back(in_quotes(in.sized(), '\''));
+      if (how == Compared::as_values) values.back() += "::" + table_.key_column(place).type;
+    }
+    return values;
+  }
+
+  /// For the rows that have the key's values before the place, and a greater one there.
+  std::string is_behind(BytesView key, size_t place) const {
+    const std::vector<std::string> values = key_values(key, Compared::as_values);
+    std::vector<std::string> tests;
+    for (size_t i = 0; i <= place; ++i) {
+      const TableDescription::Comparison& column = table_.key_column(i);
+      tests.push_back(fmt::format("{} {} {}", column.operand("t." + column.name),
+                                  i < place ? column.equal : column.greater, values[i]));
+    }
+    return fmt::format("{}", fmt::join(tests, " AND "));
   }
 
   std::string has_key_among(const std::vector<FeedRange>& ranges, Compared how) const {
-    std::vector<std::string> columns, keys;
-    for (const std::string& column : table_.key)
-      columns.push_back(how == Compared::as_values ? column : fmt::format("concat({})", column));
+    std::vector<std::string> keys, tests;
     for (const FeedRange& range : ranges)
-      if (range.from.starts_with(table_.key_tag)) keys.push_back(key_values(range.from, how));
+      if (range.from.starts_with(table_.key_tag))
+        keys.push_back(fmt::format("({})", fmt::join(key_values(range.from, how), ", ")));
     if (keys.empty()) return "false";
-    return fmt::format("({}) IN (VALUES {})", fmt::join(columns, ", "), fmt::join(keys, ", "));
+    for (size_t i = 0; i < table_.key.size(); ++i) {
+      const TableDescription::Comparison& column = table_.key_column(i);
+      if (how == Compared::as_values)
+        tests.push_back(fmt::format("{} {} k.column{}", column.operand("t." + column.name), column.equal, i + 1));
+      else
+        tests.push_back(fmt::format("concat(t.{}) = k.column{}", column.name, i + 1));
+    }
+    return fmt::format("EXISTS (SELECT FROM (VALUES {}) k WHERE {})", fmt::join(keys, ", "), fmt::join(tests, " AND "));
   }
 
   Bytes query_message(std::vector<std::string> first_columns, std::string_view condition) const {
     first_columns.insert(first_columns.end(), columns_.begin(), columns_.end());
     const std::string text =
-        fmt::format("SELECT {} FROM {} WHERE {}", fmt::join(first_columns, ", "), table_.table, condition);
+        fmt::format("SELECT {} FROM {} t WHERE {}", fmt::join(first_columns, ", "), table_.table, condition);
     return encode_message(wire::frontend::query, text + '\0');
   }
 
@@ -148,11 +177,11 @@ class PostgresSource final : public FeedSource {
 
   Task<Result<Taken>> take_rows(Link& link, size_t key_columns) const {
     Taken taken;
-    for (size_t bytes = 0; bytes < 2 * page_bytes && taken.rows.size() <= page_rows && !taken.has_ended;) {
+    while (taken.bytes < 2 * page_bytes && taken.rows.size() <= page_rows && !taken.has_ended) {
       CO_TRY(const wire::Message message, co_await link.receive_cut(feed_row_bytes_max));
       taken.has_ended = message.type == wire::backend::ready;
       if (message.type != wire::backend::data_row) continue;
-      bytes += message.body.size();
+      taken.bytes += message.body.size();
       ByteReader in(message.body);
       in.u16_be();
       FeedRow& row = taken.rows.emplace_back(FeedRow{.key = table_.key_tag});

@@ -7,8 +7,8 @@ namespace asterism::databases::model {
 namespace {
 
 constexpr const char* numbers_description =
-    R"({"table": "public.numbers", "schema": "public", "parts": ["public.numbers"], "names": ["n"], "types": ["int4"],
-        "key_names": ["n"], "key": ["n"], "key_types": ["integer"], "version": "1", "obstacle": ""})";
+    R"({"table": "public.numbers", "schema": "public", "parts": ["public.numbers"], "key": ["n"], "version": "1",
+        "columns": [{"name": "n", "quoted": "n", "type": "int4", "base": "integer"}], "obstacle": ""})";
 
 /// Those between the separators that are numbers.
 std::set<uint64_t> numbers_in(std::string_view text, char separator) {

@@ -46,11 +46,6 @@ Type type_in_sql(const FeedShape::Column& column) {
   return is_array(type) ? Type::text : type;
 }
 
-const FeedShape::Column* column_in(const FeedShape& shape, std::string_view name) {
-  const auto found = std::ranges::find(shape.columns, name, &FeedShape::Column::name);
-  return found == shape.columns.end() ? nullptr : &*found;
-}
-
 /// Reading its text raises no error.
 bool loses_detail(Type theirs, Type ours) {
   if (is_array(theirs) && is_array(ours)) return loses_detail(element_of(theirs), element_of(ours));
@@ -105,7 +100,7 @@ Task<Result<std::unique_ptr<FeedSink>>> open_outside_sink(const ServiceContext& 
 SqlStatus take_shape(const FeedShape& shape, Relation& table) {
   const bool takes_all = table.columns.empty();
   for (const Column& column : table.columns) {
-    const FeedShape::Column* theirs = column_in(shape, column.name);
+    const FeedShape::Column* theirs = shape.column(column.name);
     if (theirs != nullptr && theirs->is_hidden)
       return sql_error(sqlstate::duplicate_column, "column name \"{}\" conflicts with a system column name",
                        column.name);
@@ -118,7 +113,7 @@ SqlStatus take_shape(const FeedShape& shape, Relation& table) {
       table.columns.push_back({.name = column.name, .type = type_in_sql(column), .is_hidden = column.is_hidden});
   for (const std::string& name : shape.key) {
     const auto ours = std::ranges::find(table.columns, name, &Column::name);
-    const FeedShape::Column* theirs = column_in(shape, name);
+    const FeedShape::Column* theirs = shape.column(name);
     if (ours == table.columns.end() || theirs == nullptr || !compares_alike(*theirs, *ours)) break;
     table.lookup_key.push_back(static_cast<uint32_t>(ours - table.columns.begin()));
   }
@@ -129,7 +124,7 @@ Status check_shape(const FeedShape& shape, const Entry& source, const std::vecto
   const Relation& table = *source.relation;
   for (size_t place = 0; place < table.columns.size() && !shape.is_open; ++place) {
     const Column& ours = table.columns[place];
-    const FeedShape::Column* theirs = column_in(shape, ours.name);
+    const FeedShape::Column* theirs = shape.column(ours.name);
     if (needed[place] && theirs == nullptr)
       return fail(ErrorCode::invalid_argument, "the source of {} no longer has the column {}", table.name, ours.name);
     if (needed[place] && table.options.empty() && type_in_sql(*theirs) != ours.type)
