@@ -285,6 +285,38 @@ def test_a_column_has_the_type_below_all_its_domains(postgres, sql):
     assert sql("SELECT d, max(p) FROM priced GROUP BY d") == [("first", 10)]
 
 
+def test_a_type_that_is_read_as_text_compares_as_in_its_source_or_not_at_all(postgres, sql, citext):
+    postgres.execute(f"""CREATE TYPE size AS ENUM ('small', 'large');
+                         CREATE TABLE shirts (id int PRIMARY KEY, size size, buyer {citext}, cost money, code char(3),
+                                              name text COLLATE "en-x-icu", note text);
+                         INSERT INTO shirts VALUES (1, 'small', 'Ada', 9, 'a', 'b', '9'),
+                                                   (2, 'large', 'ada', 10, 'b', 'C', '10')""")
+    sql("""CREATE TABLE shirts () WITH (database = 'shop'); CREATE VIEW named AS TABLE shirts;
+           CREATE MATERIALIZED VIEW kept AS TABLE named; CREATE MATERIALIZED VIEW last_note AS SELECT max(note) FROM shirts""")
+    for relation in "shirts", "named", "kept":
+        for query in ["SELECT id FROM {} ORDER BY size", "SELECT max(cost) FROM {}", "SELECT DISTINCT buyer FROM {}",
+                      "SELECT id FROM {} WHERE buyer LIKE 'a%'", "SELECT id FROM {} WHERE cost = '9'",
+                      "SELECT id FROM {} ORDER BY lower(name)::text", "SELECT id FROM {} WHERE code = 'a '",
+                      "SELECT rank() OVER (ORDER BY coalesce(size, 'small')) FROM {}",
+                      "SELECT 1 FROM {0} a JOIN {0} b USING (buyer)", "SELECT buyer FROM {} UNION SELECT 'x'"]:
+            with pytest.raises(psycopg.errors.FeatureNotSupported, match="in its source"):
+                sql(query.format(relation))
+        for query in ["SELECT id FROM {} ORDER BY size::text", "SELECT id FROM {} WHERE size = 'large'",
+                      "SELECT count(DISTINCT cost), count(DISTINCT lower(buyer::text)) FROM {}",
+                      'SELECT id FROM {} ORDER BY name COLLATE "C"', "SELECT id FROM {} WHERE code LIKE 'a%' AND code < 'b'",
+                      "SELECT count(*) FROM {0} a FULL JOIN {0} b USING (cost) GROUP BY cost"]:
+            assert sql(query.format(relation)) == postgres.execute(query.format("shirts")).fetchall(), query
+
+    postgres.execute("ALTER TABLE shirts ALTER note TYPE int USING note::int")
+    wait_until(lambda: "shirts.note has the type int4" in (sql.status("last_note", "problem")[0] or ""), 30, "a warning")
+    assert sql.current("last_note") == [("9",)]
+    sql("SELECT max(note) FROM shirts")
+    assert any("compared as text" in notice for notice in sql.notices)
+    with pytest.raises(psycopg.errors.FeatureNotSupported, match="in its source"):
+        sql("CREATE MATERIALIZED VIEW refused AS SELECT min(note) FROM shirts")
+    sql("DROP TABLE shirts CASCADE")
+
+
 def test_arrays_come_from_postgresql_and_go_to_it_and_to_cql(postgres, tables, sql):
     postgres.execute("""CREATE TABLE tagged (id int PRIMARY KEY, tags text[]); CREATE TABLE retagged (LIKE tagged INCLUDING ALL);
                         INSERT INTO tagged VALUES (1, '{b,"a c"}')""")

@@ -29,6 +29,22 @@ void store_column(const Column& column, proto::Column& stored) {
   stored.set_scale(column.limit->scale);
 }
 
+ColumnOrigin origin_of(const proto::ColumnOrigin& stored) {
+  return {.column = stored.column(),
+          .type = stored.type(),
+          .is_string = stored.is_string(),
+          .keeps_equality = stored.keeps_equality(),
+          .keeps_order = stored.keeps_order()};
+}
+
+void store_origin(const ColumnOrigin& origin, proto::ColumnOrigin& stored) {
+  stored.set_column(origin.column);
+  stored.set_type(origin.type);
+  stored.set_is_string(origin.is_string);
+  stored.set_keeps_equality(origin.keeps_equality);
+  stored.set_keeps_order(origin.keeps_order);
+}
+
 }  // namespace
 
 Result<std::shared_ptr<const Entry>> Entry::read(proto::Definition definition) {
@@ -45,7 +61,11 @@ Result<std::shared_ptr<const Entry>> Entry::read(proto::Definition definition) {
                     .definition = definition.text(),
                     .owner = definition.owner(),
                     .schema = definition.schema()};
-  for (const proto::Column& column : definition.columns()) relation.columns.push_back(column_of(column));
+  for (const proto::Column& column : definition.columns()) {
+    if (column.has_origin())
+      relation.origins[static_cast<uint32_t>(relation.columns.size())] = origin_of(column.origin());
+    relation.columns.push_back(column_of(column));
+  }
   if (ByteReader added(definition.added_values()); !added.at_end()) {
     TRY(relation.added_values, read_row(added));
   }
@@ -75,6 +95,8 @@ proto::Definition definition_of(const Relation& relation) {
   definition.set_kind(static_cast<proto::Definition::Kind>(kind - stored_kinds));
   definition.set_name(relation.name);
   for (const Column& column : relation.columns) store_column(column, *definition.add_columns());
+  for (const auto& [place, origin] : relation.origins)
+    store_origin(origin, *definition.mutable_columns(static_cast<int>(place))->mutable_origin());
   definition.mutable_primary_key()->Add(relation.primary_key.begin(), relation.primary_key.end());
   definition.mutable_lookup_key()->Add(relation.lookup_key.begin(), relation.lookup_key.end());
   definition.mutable_defaults()->Add(relation.defaults.begin(), relation.defaults.end());

@@ -93,6 +93,7 @@ Task<SqlStatus> check_followed(const ServiceContext& context, const Schema& sche
   CO_TRY(const auto with_view, schema.changed(change));
   const Relation& view = *with_view->find(change.put().rbegin()->id())->relation;
   if (view.kind != Relation::Kind::materialized_view) co_return SqlStatus();
+  std::map<RelationId, Origins> origins;
   for (const Input& input : view.plan->inputs) {
     const Entry& source = *with_view->find(input.relation);
     if (!source.reads_outside()) continue;
@@ -104,8 +105,9 @@ Task<SqlStatus> check_followed(const ServiceContext& context, const Schema& sche
     CO_TRY_STATUS(check_shape(opened->shape(), source, input.needed));
     // A database checks permissions only when rows are read.
     CO_TRY_STATUS(co_await opened->scan({}));
+    origins[input.relation] = origins_in(opened->shape(), *source.relation);
   }
-  co_return SqlStatus();
+  co_return check_comparisons(*with_view, view, origins);
 }
 
 /// Writes the progress and the data of a view to a reserved store, without its output.

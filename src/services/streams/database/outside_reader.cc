@@ -26,6 +26,7 @@ class OutsideReader final : public RowReader {
       CO_TRY(opened_,
              co_await open_outside(context_, source_->definition.source().outside(), user_of(requester_), columns_));
       CO_TRY_STATUS(check_shape(opened_->shape(), *source_, needed_));
+      warn_of_changed_types();
     }
     CO_TRY(FeedPage page, co_await opened_->select(key_texts(), from_));
     const bool is_last = !page.next;
@@ -72,6 +73,22 @@ class OutsideReader final : public RowReader {
       append_text(column.type, prefix_[i], texts.emplace_back());
     }
     return texts;
+  }
+
+  /// The statement was checked against the origins that the table has stored.
+  void warn_of_changed_types() const {
+    const Relation& table = *source_->relation;
+    for (const auto& [place, origin] : origins_in(opened_->shape(), table)) {
+      const ColumnOrigin known = table.origins.contains(place) ? table.origins.at(place) : ColumnOrigin();
+      const bool is_less_alike = origin.is_string < known.is_string || origin.keeps_equality < known.keeps_equality ||
+                                 origin.keeps_order < known.keeps_order;
+      if (!needed_[place] || !is_less_alike) continue;
+      SqlError warning(sqlstate::warning,
+                       fmt::format("column {} is compared as text, unlike in its source, where it is {}", origin.column,
+                                   origin.type));
+      warning.hint = fmt::format("Create table {} again.", table.name);
+      requester_.notify(warning);
+    }
   }
 
   void warn() const {

@@ -92,6 +92,7 @@ void fill_status(const Entry& entry, const proto::StoreReport& report, RelationS
     status.problem = fmt::format("changes that the {} has refused: {}; the latest is {}",
                                  entry.definition.sink().has_outside() ? "sink" : "CQL table",
                                  report.sink().refused_records(), report.sink().latest_refusal());
+  if (status.problem.empty()) status.problem = report.warning();
   status.rows = static_cast<uint64_t>(progress.rows());
   status.errors = static_cast<uint64_t>(progress.errors());
   status.late_rows = progress.late_rows();

@@ -1,5 +1,7 @@
 #include "services/streams/leader/feed_watch.h"
 
+#include "services/streams/source/outside.h"
+
 namespace asterism::streams {
 
 std::vector<FeedWork> FeedWatch::offer(const Schema& schema, const AllProgress& progress, uint64_t version) {
@@ -68,6 +70,20 @@ std::string FeedWatch::problem(StoreId view) const {
   for (auto [each, end] = by_view_.equal_range(view); each != end; ++each)
     if (!each->second->problem().empty()) return each->second->problem();
   return {};
+}
+
+std::string FeedWatch::warning(const Entry& view) const {
+  const StoreId store = view.definition.store();
+  const std::vector<Input>& inputs = view.relation->plan->inputs;
+  std::map<RelationId, Origins> origins;
+  for (auto [each, end] = by_view_.equal_range(store); each != end; ++each) {
+    for (size_t input = 0; input < inputs.size(); ++input) {
+      const FeedFollower::Reader* reader = each->second->find(store, input);
+      if (reader != nullptr && reader->origins) origins[inputs[input].relation] = *reader->origins;
+    }
+  }
+  const SqlStatus checked = check_comparisons(*flows_.catalog.schema(), *view.relation, origins);
+  return checked ? "" : checked.error().message;
 }
 
 }  // namespace asterism::streams

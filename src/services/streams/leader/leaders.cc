@@ -193,6 +193,9 @@ Task<Result<proto::Reply>> FlowLeaders::report(uint32_t flow, const proto::Reque
   for (int i = 0; i < reply.stores_size() && wanted.measures(); ++i) {
     const Bytes data = layout::data(wanted.stores(i));
     reply.mutable_stores(i)->set_disk_bytes(flows_.disk_bytes(flow, data, layout::end_of(data)));
+    const Entry& entry = *flows_.catalog.schema()->by_store.at(wanted.stores(i));
+    if (!entry.is_table() && runners_.contains(flow))
+      reply.mutable_stores(i)->set_warning(runners_.at(flow).warning(entry));
   }
   co_return reply;
 }

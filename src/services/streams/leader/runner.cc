@@ -269,4 +269,9 @@ std::string FlowRunner::problem(const Entry& view) const {
   return of_sources.empty() ? tenure_->sinks.problem(view.definition.store()) : of_sources;
 }
 
+std::string FlowRunner::warning(const Entry& view) const {
+  if (!tenure_) return {};
+  return tenure_->feeds.warning(view);
+}
+
 }  // namespace asterism::streams

@@ -25,6 +25,8 @@ class FlowRunner {
   Task<Result<SqlStatus>> write(std::shared_ptr<const proto::Write> write, Instant start_by);
   /// Why the view does not advance, or does not write its output. Empty if nothing is known.
   std::string problem(const Entry& view) const;
+  /// See StoreReport.warning.
+  std::string warning(const Entry& view) const;
   /// See Request.Report.passes.
   void want_pass(const proto::Request::Report::Pass& pass) {
     if (tenure_) tenure_->feeds.want_pass(pass);

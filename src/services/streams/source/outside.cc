@@ -5,6 +5,7 @@
 #include "engine/base/contains.h"
 #include "front/feeds/listing.h"
 #include "front/service/neighbours.h"
+#include "services/streams/sql/origins.h"
 #include "services/streams/types/array.h"
 
 namespace asterism::streams {
@@ -60,6 +61,20 @@ bool compares_alike(const FeedShape::Column& theirs, const Column& ours) {
   return *type == ours.type || (is_integer(*type) && is_integer(ours.type));
 }
 
+/// None where the values are here what they are there.
+std::optional<ColumnOrigin> origin_in(const FeedShape::Column& theirs, const Relation& table, const Column& ours) {
+  ColumnOrigin origin{.column = table.name + "." + ours.name, .type = theirs.type};
+  if (element_of(ours.type) == Type::jsonb && (theirs.type == "json" || theirs.type == "_json")) return origin;
+  if (element_of(ours.type) != Type::text) return std::nullopt;
+  const bool is_text_of_array = theirs.type.starts_with('_') && !is_array(ours.type);
+  origin.is_string = theirs.is_string && !is_text_of_array;
+  origin.keeps_equality = theirs.keeps_equality;
+  origin.keeps_order = theirs.keeps_order && !is_text_of_array;
+  const bool is_plain_text = origin.is_string && origin.keeps_equality && origin.keeps_order;
+  if (is_plain_text && !theirs.type.ends_with("bpchar")) return std::nullopt;
+  return origin;
+}
+
 }  // namespace
 
 Feeds* feeds_of(const ServiceContext& context, proto::Outside::Service service) {
@@ -97,6 +112,27 @@ Task<Result<std::unique_ptr<FeedSink>>> open_outside_sink(const ServiceContext& 
   co_return co_await feeds->open_sink(std::move(target));
 }
 
+Origins origins_in(const FeedShape& shape, const Relation& table) {
+  Origins origins;
+  for (uint32_t place = 0; place < table.columns.size(); ++place) {
+    const FeedShape::Column* theirs = shape.column(table.columns[place].name);
+    if (theirs == nullptr) continue;
+    const auto declared = table.origins.find(place);
+    if (declared != table.origins.end() && declared->second.type == theirs->type && !theirs->is_string)
+      origins.insert(*declared);
+    else if (std::optional<ColumnOrigin> origin = origin_in(*theirs, table, table.columns[place]))
+      origins[place] = std::move(*origin);
+  }
+  return origins;
+}
+
+SqlStatus check_comparisons(const Schema& schema, const Relation& view, const std::map<RelationId, Origins>& origins) {
+  const auto origins_of = [&](RelationId id) {
+    return origins.contains(id) ? origins.at(id) : schema.find(id)->relation->origins;
+  };
+  return sql::trace_origins(*view.plan, {}, origins_of).comparisons;
+}
+
 SqlStatus take_shape(const FeedShape& shape, Relation& table) {
   const bool takes_all = table.columns.empty();
   for (const Column& column : table.columns) {
@@ -111,6 +147,12 @@ SqlStatus take_shape(const FeedShape& shape, Relation& table) {
   for (const FeedShape::Column& column : shape.columns)
     if (takes_all || column.is_hidden)
       table.columns.push_back({.name = column.name, .type = type_in_sql(column), .is_hidden = column.is_hidden});
+  table.origins = origins_in(shape, table);
+  for (auto& [place, origin] : table.origins) {
+    // Whoever declares text for a type that the dialect has, asks for the comparisons of text.
+    const bool is_wanted_as_text = type_in_sql(*shape.column(table.columns[place].name)) != Type::text;
+    if (is_wanted_as_text) origin = {.column = origin.column, .type = origin.type};
+  }
   for (const std::string& name : shape.key) {
     const auto ours = std::ranges::find(table.columns, name, &Column::name);
     const FeedShape::Column* theirs = shape.column(name);

@@ -20,8 +20,13 @@ Task<Result<std::unique_ptr<FeedSource>>> open_outside(const ServiceContext& con
 Task<Result<std::unique_ptr<FeedSink>>> open_outside_sink(const ServiceContext& context, const proto::Definition& view,
                                                           uint64_t writer = 0);
 
-/// Gives a table the source's hidden columns and its lookup key, and all its columns if it declares none. Errors:
-/// undefined_column, duplicate_column, invalid_table_definition.
+/// Those that the table's columns have in a source of this shape.
+Origins origins_in(const FeedShape& shape, const Relation& table);
+/// That the view compares columns as their sources do now. `origins` has those of origins_in() for its inputs in other
+/// services. Errors: feature_not_supported.
+SqlStatus check_comparisons(const Schema& schema, const Relation& view, const std::map<RelationId, Origins>& origins);
+/// Gives a table the source's hidden columns, its lookup key and its origins, and all its columns if it declares none.
+/// Errors: undefined_column, duplicate_column, invalid_table_definition.
 SqlStatus take_shape(const FeedShape& shape, Relation& table);
 /// That the source still has the needed columns. An undeclared table's must have their types too. Errors:
 /// invalid_argument.

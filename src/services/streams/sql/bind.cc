@@ -34,6 +34,9 @@ SqlResult<Statement> bind_follow(Context& context, const Node& select, std::shar
     TRY(follow.outputs.emplace_back(), decided(context, std::move(outputs.values[i])));
     follow.columns[i].type = follow.outputs[i].type;
   }
+  Origins origins;
+  constexpr uint32_t first_place = 2;  // behind step and diff
+  for (const auto& [place, origin] : follow.relation->origins) origins[first_place + place] = origin;
   for (Expressions* expressions : {&follow.conditions, &follow.outputs}) {
     for (Expression& expression : *expressions) {
       fold(expression, context.budget);
@@ -42,6 +45,7 @@ SqlResult<Statement> bind_follow(Context& context, const Node& select, std::shar
         return sql_error(sqlstate::statement_too_complex, "expression is nested too deeply");
       if (!context.lacks_values) TRY_STATUS(check_constants(expression));
     }
+    TRY_STATUS(check_comparisons(*expressions, origins));
   }
   return follow;
 }
@@ -153,7 +157,7 @@ SqlResult<Statement> bind_reading(Context& context, const Node& select) {
   if (followed != nullptr) return bind_follow(context, select, std::move(followed));
   if (select.expect_only({"targetList", "limitOption", "op"})) context.settings.emplace();
   TRY(Rows rows, bind_query(context, select));
-  TRY(Plan plan, context.take_plan(rows.at));
+  TRY(Plan plan, context.take_plan(rows.at, rows.order));
   return statement::Select{
       .query = {.plan = std::move(plan), .columns = std::move(rows.columns), .order = rows.order, .uses = context.uses},
       .settings = context.settings.value_or(std::vector<statement::Set>())};

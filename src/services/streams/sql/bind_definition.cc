@@ -288,7 +288,9 @@ SqlResult<Statement> bind_create_view(Context& context, const Node& create, std:
   TRY_STATUS(check_unique_names(view.columns));
   if (is_plain) view.order = rows.order;
   if (view.order.empty()) rows.at = context.graph.select(rows.at, places_from(0, view.columns.size()));
-  TRY(Plan plan, context.take_plan(rows.at));
+  TRY(Plan plan, context.take_plan(rows.at, view.order));
+  view.origins = context.trace(plan).origins;
+  view.origins.erase(view.origins.lower_bound(static_cast<uint32_t>(view.columns.size())), view.origins.end());
   for (Operator& each : plan.operators)
     for (const Expression* expression : expressions_of(each)) TRY_STATUS(check_constant_options(*expression));
   view.only_appends = only_appends(plan);

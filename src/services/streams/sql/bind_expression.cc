@@ -61,6 +61,10 @@ SqlResult<Expression> interval_literal(std::string text, std::string_view unit) 
   return constant(Type::interval, interval);
 }
 
+bool needs_mark(const Block& block, const Expression& value) {
+  return value.type == Type::text && has_columns(value) && block.context.may_read_origins();
+}
+
 SqlResult<Expression> bind_cast(Block& block, const Node& cast) {
   const std::string_view unit = interval_unit(cast["typeName"]);
   const Node literal = cast["arg"]["sval"]["sval"];
@@ -73,6 +77,7 @@ SqlResult<Expression> bind_cast(Block& block, const Node& cast) {
   TRY(Expression value, decides_elements ? bind_array_of(block, cast["arg"], element_of(target.type))
                                          : bind_expression(block, cast["arg"]));
   if (target.type == Type::text) {
+    if (needs_mark(block, value)) value = cast_mark(std::move(value));
     TRY(value, printed_identifier(block, cast["arg"], std::move(value)));
   }
   return cast_to(block.context, std::move(value), target);
@@ -155,6 +160,8 @@ SqlResult<Expression> bind_extreme(Block& block, const Node& node) {
 SqlResult<Expression> bind_collate(Block& block, const Node& node) {
   TRY_STATUS(check_collation(node));
   TRY(Expression value, bind_expression(block, node["arg"]));
+  if (needs_mark(block, value) && node["collname"].items().back().text() != "default")
+    return collation_mark(std::move(value));
   if (element_of(value.type) == Type::text || value.type == Type::unknown) return value;
   return sql_error(sqlstate::datatype_mismatch, "collations are not supported by type {}", name_of(value.type));
 }

@@ -11,6 +11,17 @@ namespace asterism::streams {
 /// Those of WITH (name = value). A name alone has the value "true".
 using RelationOptions = std::map<std::string, std::string, std::less<>>;
 
+/// The type that a column's values have in another service, where this dialect gives them another one.
+struct ColumnOrigin {
+  std::string column;  // "table.column"
+  std::string type;    // as FeedShape::Column::type
+  /// As in FeedShape::Column.
+  bool is_string = true, keeps_equality = true, keeps_order = true;
+  bool operator==(const ColumnOrigin&) const = default;
+};
+/// By the places of the columns that have one.
+using Origins = std::map<uint32_t, ColumnOrigin>;
+
 struct Relation {
   enum class Kind : uint8_t {
     table,              // changed by INSERT, UPDATE, DELETE and COPY
@@ -47,6 +58,8 @@ struct Relation {
   std::string schema{};  // empty for public
   /// Of a table, for its last columns, which ALTER TABLE has added: their values in the rows that were there.
   Row added_values{};
+  /// Of a source in another service, and of the views that pass its columns on. See origins.h.
+  Origins origins{};
 };
 
 inline constexpr std::string_view public_schema = "public", system_schema = "pg_catalog",

@@ -73,9 +73,24 @@ SqlStatus Context::check_size() const {
   return budget.check();
 }
 
-SqlResult<Plan> Context::take_plan(uint32_t root) {
+TracedPlan Context::trace(const Plan& plan, std::span<const SortKey> order) const {
+  return trace_origins(plan, order, [this](RelationId id) {
+    const std::shared_ptr<const Relation> relation = relation_with(id);
+    return relation != nullptr ? relation->origins : Origins();
+  });
+}
+
+bool Context::may_read_origins() const {
+  // A column of a database may get an origin after its table is declared.
+  return std::ranges::any_of(uses, [](const std::shared_ptr<const Relation>& used) {
+    return !used->origins.empty() || (used->kind == Relation::Kind::source && used->options.contains("database"));
+  });
+}
+
+SqlResult<Plan> Context::take_plan(uint32_t root, std::span<const SortKey> order) {
   TRY_STATUS(check_size());
   TRY(Plan plan, optimize(std::exchange(graph, {}).plan, root, !lacks_values));
+  TRY_STATUS(trace(plan, order).comparisons);
   if (purpose == Purpose::materialized_view) return plan_with_time(*this, number_by_windows(std::move(plan)));
   // A plain view's plan is optimized again in each query that reads it.
   if (purpose != Purpose::view) plan = share_operators(number_by_windows(std::move(plan)));

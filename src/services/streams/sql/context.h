@@ -2,6 +2,7 @@
 #pragma once
 
 #include "services/streams/sql/graph.h"
+#include "services/streams/sql/origins.h"
 #include "services/streams/sql/syntax.h"
 
 namespace asterism::streams::sql {
@@ -88,8 +89,13 @@ class Context {
 
   /// Call it in each loop that adds operators. Errors: statement_too_complex.
   SqlStatus check_size() const;
-  /// Takes the operators and optimizes them. `root` yields the result.
-  SqlResult<Plan> take_plan(uint32_t root);
+  /// Takes the operators and optimizes them. `root` yields the result, which `order` sorts. Errors also: those of
+  /// TracedPlan::comparisons.
+  SqlResult<Plan> take_plan(uint32_t root, std::span<const SortKey> order = {});
+  /// Of the result of a plan that reads this statement's relations.
+  TracedPlan trace(const Plan& plan, std::span<const SortKey> order = {}) const;
+  /// Whether a relation that is named so far may have a column with a ColumnOrigin.
+  bool may_read_origins() const;
 
   const Catalog& catalog;
   Parameters& parameters;
