@@ -464,6 +464,45 @@ def test_a_keyed_sink_keeps_the_row_that_is_left(cluster, sql, columns):
         assert consume(cluster, name)[-1] == ({"id": 1}, last and {"id": 1, "name": last})
 
 
+@pytest.mark.parametrize("ours, theirs, one, other", [
+    ("numeric", "numeric", "1", "1.0"), ("text", "{citext}", "Ada", "ada"), ("float8", "float8", "0", "-0"),
+    ("interval", "interval", "1 day", "24 hours"), ("jsonb", "jsonb", "[1]", "[1.0]"), ("text", "char(3)", "a", "a "),
+    ("numeric", "numeric(5, 1)", "1.01", "1.02"), ("text", "int", "1", "01"), ("numeric[]", "numeric[]", "{1}", "{1.0}"),
+    ("timestamp", "date", "2026-03-14 01:00", "2026-03-14 02:00")])
+def test_keys_that_a_table_holds_equal_share_one_row(postgres, sql, citext, ours, theirs, one, other):
+    postgres.execute(f"DROP TABLE IF EXISTS alike; CREATE TABLE alike (k {theirs.format(citext=citext)} PRIMARY KEY, n int)")
+    sql("DROP TABLE IF EXISTS spelled CASCADE")
+    sql(f"SET statement_timeout = '20 s'; CREATE TABLE spelled (k {ours}, n int)")
+    sql(f"INSERT INTO spelled VALUES ('{one}', 1), ('{other}', 2)")
+    sql("CREATE MATERIALIZED VIEW alike WITH (database = 'shop', key = 'k') AS TABLE spelled")
+    for change, left in [("DELETE FROM spelled WHERE n = 1", [(2,)]), (f"UPDATE spelled SET k = '{one}', n = 3", [(3,)]),
+                         (f"INSERT INTO spelled VALUES ('{other}', 4)", [(4,)]), ("DELETE FROM spelled WHERE n = 4", [(3,)]),
+                         ("DELETE FROM spelled", [])]:
+        sql(change + "; COMMIT; REFRESH MATERIALIZED VIEW alike")
+        assert postgres.execute("SELECT n FROM alike").fetchall() == left, change
+
+
+def test_keys_that_a_cql_table_holds_equal_share_one_row(tables, sql):
+    tables.execute("CREATE TABLE shop.alike (at timestamp, price decimal, n int, PRIMARY KEY (at, price))")
+    sql("""CREATE TABLE close (at timestamptz, price numeric, n int);
+           CREATE MATERIALIZED VIEW close_copy WITH (cql_table = 'shop.alike', key = 'at, price') AS TABLE close""")
+    for change in ["INSERT INTO close VALUES ('2026-03-14 00:00:00.0001', 1, 1), ('2026-03-14 00:00:00.0002', 1.0, 2)",
+                   "DELETE FROM close WHERE n = 2"]:
+        sql(change + "; COMMIT; REFRESH MATERIALIZED VIEW close_copy")
+    assert sql("SELECT n FROM shop.alike") == [(1,)]
+
+
+def test_a_view_warns_when_its_table_comes_to_hold_other_keys_equal(postgres, sql, citext):
+    postgres.execute("CREATE TABLE logins (k text PRIMARY KEY CONSTRAINT filled CHECK (k <> 'ada'))")
+    sql("CREATE TABLE typed_in (k text); CREATE MATERIALIZED VIEW logins WITH (database = 'shop', key = 'k') AS TABLE typed_in")
+    sql("INSERT INTO typed_in VALUES ('Ada'), ('ada')")
+    wait_until(lambda: sql.status("logins", "state") == ("waiting",), 30, "the table to refuse the rows")
+    postgres.execute(f"ALTER TABLE logins DROP CONSTRAINT filled, ALTER k TYPE {citext}")
+    wait_until(lambda: postgres.execute("SELECT count(*) FROM logins").fetchone() == (1,), 30, "one row for both keys")
+    wait_until(lambda: sql.status("logins", "state") == ("running",), 30, "the view to go on")
+    assert "holds other keys equal" in sql.status("logins", "problem")[0]
+
+
 def test_a_hash_stays_while_another_row_has_its_name(cluster, sql):
     sql("""CREATE TABLE paths (a text, b text);
            CREATE MATERIALIZED VIEW joined WITH (keys = 'path:', key = 'a, b') AS TABLE paths""")

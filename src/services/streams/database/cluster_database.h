@@ -56,7 +56,7 @@ class ClusterDatabase final : public Database {
   Task<SqlResult<proto::CatalogChange>> prepare_refill(const Schema& schema, const std::vector<RelationId>& views,
                                                        std::vector<SqlError>& warnings);
   Task<SqlStatus> check_outside(const Requester& requester, const proto::Definition& definition);
-  Task<SqlStatus> complete_sink(proto::Definition& view);
+  Task<SqlStatus> complete_sink(const Requester& requester, proto::Definition& view);
   Task<SqlStatus> wait_for_view(const Requester& requester, RelationId view, ViewWatch::Goal goal);
 
   Flows& flows_;

@@ -204,14 +204,26 @@ Task<SqlStatus> ClusterDatabase::check_outside(const Requester& requester, const
 }
 
 /// Sets what the view's options do not decide.
-Task<SqlStatus> ClusterDatabase::complete_sink(proto::Definition& view) {
+Task<SqlStatus> ClusterDatabase::complete_sink(const Requester& requester, proto::Definition& view) {
+  const ServiceContext& context = flows_.context;
   proto::Sink& sink = *view.mutable_sink();
-  const bool is_level = flows_.context.member.cluster.level() >= feeds_feature_level;
-  if (sink.has_outside() || !sink.directory().empty()) sink.set_writer(flows_.context.random.next() | 1);
+  const bool is_level = context.member.cluster.level() >= feeds_feature_level;
+  if (sink.has_outside() || !sink.directory().empty()) sink.set_writer(context.random.next() | 1);
+  SinkFit fit;
+  if (sink.has_outside()) {
+    CO_TRY(const auto entry, Entry::read(view));
+    CO_TRY(fit, co_await fit_outside_sink(context, *entry));
+  } else if (!sink.cql_table().empty()) {
+    CO_TRY(CqlFit cql, co_await check_cql_table(*context.neighbours.tables, view));
+    if (is_level) sink.mutable_cql_converted()->Add(cql.converted.begin(), cql.converted.end());
+    fit.key_forms = std::move(cql.key_forms);
+  }
+  if (fit.obstacle) co_return std::unexpected(std::move(*fit.obstacle));
+  if (context.member.cluster.level() >= sink_forms_feature_level) fit.apply_to(sink);
+  if (const std::string warning = fit.warning_for(sink); !warning.empty())
+    fit.doubt = fmt::format("view {}: {} at feature level {}", view.name(), warning, sink_forms_feature_level);
+  if (!fit.doubt.empty()) requester.notify(SqlError(sqlstate::warning, fit.doubt));
   sink.set_has_key_index(is_level && needs_key_index(view));
-  if (sink.cql_table().empty()) co_return SqlStatus();
-  CO_TRY(const std::vector<uint32_t> converted, co_await check_cql_table(*flows_.context.neighbours.tables, view));
-  if (is_level) sink.mutable_cql_converted()->Add(converted.begin(), converted.end());
   co_return SqlStatus();
 }
 
@@ -235,7 +247,7 @@ Task<PlannedChange> ClusterDatabase::prepare_create(const Requester& requester, 
   if (definition.source().reads_formats())
     CO_TRY_STATUS(co_await flows_.context.member.wait_for_level(formats_feature_level));
   CO_TRY_STATUS(co_await check_followed(flows_.context, schema, change));
-  if (definition.has_sink()) CO_TRY_STATUS(co_await complete_sink(definition));
+  if (definition.has_sink()) CO_TRY_STATUS(co_await complete_sink(requester, definition));
   CO_TRY_STATUS(co_await check_outside(requester, definition));
   if (definition.store() != 0) CO_TRY_STATUS(co_await flows_.create(definition.flow()));
   co_return with_copies(schema, std::move(change), copies);

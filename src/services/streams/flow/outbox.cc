@@ -1,5 +1,7 @@
 #include "services/streams/flow/outbox.h"
 
+#include <set>
+
 #include "engine/base/contains.h"
 #include "engine/base/hash.h"
 #include "services/streams/flow/layout.h"
@@ -7,6 +9,7 @@
 #include "services/streams/flow/row_blocks.h"
 #include "services/streams/flow/row_list.h"
 #include "services/streams/records/json_rows.h"
+#include "services/streams/source/sink_fit.h"
 #include "services/streams/types/formats.h"
 #include "services/streams/types/jsonb.h"
 
@@ -69,6 +72,7 @@ class RecordForm {
         is_hash_(writes_to(sink_, proto::Outside::KEYS)) {
     for (const uint32_t column : sink_.cql_converted()) columns_[column].type = Type::jsonb;
     for (const uint32_t column : sink_.key()) key_columns_.push_back(columns_[column]);
+    for (const uint32_t column : sink_.text_columns()) text_names_.insert(columns_[column].name);
     for (const Column& column : view.relation->columns) types_.push_back(column.type);
   }
 
@@ -78,10 +82,19 @@ class RecordForm {
     for (const uint32_t column : sink_.key()) values.push_back(converted(row, column));
     proto::Outgoing::Record record;
     record.set_has_null_key(sink_.has_outside() && std::ranges::any_of(values, is_null));
-    if (!is_hash_ && !sink_.has_value()) append_json_object(key_columns_, values, *record.mutable_key());
+    if (!is_hash_ && !sink_.has_value()) append_object(key_columns_, values, *record.mutable_key());
     for (int i = 0; (is_hash_ || sink_.has_value()) && i < sink_.key_size(); ++i)
       record.mutable_key()->append(i > 0 ? ":" : "").append(text_of(row, sink_.key(i)));
     return record;
+  }
+
+  /// The same for all rows whose keys the target holds equal. `key` is the row's key_of().
+  Bytes identity_of(const Row& row, const proto::Outgoing::Record& key) const {
+    if (sink_.key_forms().empty()) return key.key();
+    Bytes identity;
+    for (int i = 0; i < sink_.key_size(); ++i)
+      append_target_key(sink_.key_forms(i), types_[sink_.key(i)], row[sink_.key(i)], identity);
+    return identity;
   }
 
   Bytes value_of(const Row& row) const {
@@ -94,11 +107,30 @@ class RecordForm {
       ByteWriter(value).sized(columns_[column].name);
       ByteWriter(value).sized(text_of(row, column));
     }
-    if (!is_hash_) append_json_object(columns_, values, value);
+    if (!is_hash_) append_object(columns_, values, value);
     return value;
   }
 
  private:
+  /// See FeedSink::Target::text_types.
+  void append_object(const Columns& columns, const Row& values, Bytes& out) const {
+    if (text_names_.empty()) return append_json_object(columns, values, out);
+    Columns plain_columns, text_columns;
+    Row plain_values, texts;
+    for (size_t i = 0; i < columns.size(); ++i) {
+      if (!text_names_.contains(columns[i].name)) {
+        plain_columns.push_back(columns[i]);
+        plain_values.push_back(values[i]);
+      } else if (!is_null(values[i])) {
+        text_columns.push_back({.name = columns[i].name, .type = Type::text});
+        append_text(columns[i].type, values[i], texts.emplace_back().emplace<std::string>());
+      }
+    }
+    plain_columns.push_back({.name = "", .type = Type::jsonb});
+    append_json_object(text_columns, texts, plain_values.emplace_back().emplace<std::string>());
+    append_json_object(plain_columns, plain_values, out);
+  }
+
   /// As programs read it: booleans as words, and bytes as they are.
   std::string text_of(const Row& row, uint32_t column) const {
     std::string text;
@@ -130,6 +162,7 @@ class RecordForm {
   const proto::Sink& sink_;
   Columns columns_, key_columns_;
   std::vector<Type> types_;
+  std::set<std::string> text_names_;
   const bool is_hash_;
 };
 
@@ -151,14 +184,15 @@ Status find_other_row(const Entry& view, const RecordForm& form, const Row& remo
                       proto::Outgoing::Record& record) {
   const proto::Sink& sink = view.definition.sink();
   if (!sink.has_key_index() && !key_comes_first(sink)) return {};
-  Bytes prefix = sink.has_key_index() ? index_prefix_of(view, record.key()) : layout::rows(view.definition.store());
+  const Bytes identity = form.identity_of(removed, record);
+  Bytes prefix = sink.has_key_index() ? index_prefix_of(view, identity) : layout::rows(view.definition.store());
   const size_t row_at = prefix.size();
   for (int column = 0; !sink.has_key_index() && column < sink.key_size(); ++column)
     append_key(removed[static_cast<size_t>(column)], prefix);
   return overlay.scan(prefix, layout::end_of(prefix), [&](BytesView key, BytesView) {
     // Equal values may print differently.
     const Result<Row> row = decoded_row(key.substr(row_at));
-    if (row && form.key_of(*row).key() == record.key()) record.set_value(form.value_of(*row));
+    if (row && form.identity_of(*row, form.key_of(*row)) == identity) record.set_value(form.value_of(*row));
     return !record.has_value();
   });
 }
@@ -169,22 +203,29 @@ Status add_upserts(const Entry& view, const SortedWeights& rows, const Overlay& 
   for (const auto& [encoded, weight] : rows) {
     TRY(const Row row, decoded_row(encoded));
     const proto::Outgoing::Record key = form.key_of(row);
-    auto& record = by_key.try_emplace({key.has_null_key(), key.key()}, key, encoded).first->second.first;
+    auto& record =
+        by_key.try_emplace({key.has_null_key(), form.identity_of(row, key)}, key, encoded).first->second.first;
     if (weight > 0) record.set_value(form.value_of(row));
   }
+  std::vector<const proto::Outgoing::Record*> records;
   for (auto& [key, change] : by_key) {
     auto& [record, encoded] = change;
     if (!record.has_value()) {
       TRY(const Row removed, decoded_row(encoded));
       TRY_STATUS(find_other_row(view, form, removed, overlay, record));
     }
-    TRY_STATUS(out.add(record));
+    records.push_back(&record);
   }
+  // Without Sink.key_forms, a key that is deleted may be another spelling of one that is written.
+  if (writes_to(view.definition.sink(), proto::Outside::DATABASES))
+    std::ranges::partition(records, [](const proto::Outgoing::Record* each) { return !each->has_value(); });
+  for (const proto::Outgoing::Record* record : records) TRY_STATUS(out.add(*record));
   return {};
 }
 
 Status add_outbox_copies(const Entry& view, const SortedWeights& rows, int sign, OutboxWriter& out) {
   const bool has_diff = !view.relation->only_appends && !writes_to(view.definition.sink(), proto::Outside::QUEUES);
+  const RecordForm form(view);
   Columns columns = view.relation->columns;
   if (has_diff) columns.push_back({.name = "_diff", .type = Type::int4});
   for (const auto& [encoded, weight] : rows) {
@@ -193,7 +234,10 @@ Status add_outbox_copies(const Entry& view, const SortedWeights& rows, int sign,
     if (has_diff) row.emplace_back(int64_t{sign});
     proto::Outgoing::Record record;
     record.set_spread(static_cast<uint32_t>(xxh3(encoded)));
-    append_json_object(columns, row, *record.mutable_value());
+    if (has_diff)
+      append_json_object(columns, row, *record.mutable_value());
+    else
+      record.set_value(form.value_of(row));
     for (int64_t left = weight; left != 0; left -= sign) TRY_STATUS(out.add(record));
   }
   return {};
@@ -207,7 +251,7 @@ Result<std::vector<Bytes>> sink_keys_of(const Entry& view, const SortedWeights& 
   std::vector<Bytes> keys;
   for (const auto& [encoded, weight] : rows) {
     TRY(const Row row, decoded_row(encoded));
-    keys.push_back(form.key_of(row).key());
+    keys.push_back(form.identity_of(row, form.key_of(row)));
   }
   return keys;
 }
@@ -255,7 +299,7 @@ Status refill_outbox(const Entry& view, WallTime now, proto::Progress& progress,
 bool needs_key_index(const proto::Definition& view) {
   // Different values may be joined to the same name.
   const bool joins_columns = writes_to(view.sink(), proto::Outside::KEYS) && view.sink().key_size() > 1;
-  return !view.only_appends() && (!key_comes_first(view.sink()) || joins_columns);
+  return !view.only_appends() && (!key_comes_first(view.sink()) || joins_columns || !view.sink().key_forms().empty());
 }
 
 }  // namespace asterism::streams

@@ -11,7 +11,8 @@ namespace asterism::streams {
 /// Changes of weights, in the order of their rows by append_row().
 using SortedWeights = std::vector<std::pair<BytesView, int64_t>>;
 
-/// For each row its key in the view's sink. The keys are empty if the sink has none. Errors: corrupt.
+/// For each row its key in the view's sink: the same bytes where the target holds keys equal, and none if it has no
+/// key. Errors: corrupt.
 Result<std::vector<Bytes>> sink_keys_of(const Entry& view, const SortedWeights& rows);
 /// Applies one step's changes to the index of Sink.has_key_index, if the view has one. Errors: too_large, corrupt.
 Status update_key_index(const Entry& view, const SortedWeights& rows, Overlay& overlay);
@@ -23,7 +24,7 @@ Status fill_outbox(const Entry& view, const SortedWeights& rows, WallTime now, p
                    Overlay& overlay);
 /// Adds entries for a page of the view's rows from Progress.resend_from on, and advances that.
 Status refill_outbox(const Entry& view, WallTime now, proto::Progress& progress, Overlay& overlay);
-/// Whether the view needs Sink.has_key_index: it can remove rows, and the key is not its first columns.
+/// Whether the view needs Sink.has_key_index: it can remove rows, and the key is not its first columns or has forms.
 bool needs_key_index(const proto::Definition& view);
 
 }  // namespace asterism::streams

@@ -1,4 +1,4 @@
-// Characters of valid UTF-8, and their cases. Private to this folder.
+// Characters of valid UTF-8, and their cases.
 #pragma once
 
 #include <string>

@@ -7,6 +7,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/utf8.h"
+#include "services/streams/source/sink_fit.h"
 #include "services/streams/types/array.h"
 
 namespace asterism::streams {
@@ -64,19 +65,20 @@ Result<std::vector<uint32_t>> converted_columns(const proto::Definition& view,
 
 }  // namespace
 
-Task<Result<std::vector<uint32_t>>> check_cql_table(TableAccess& tables, const proto::Definition& view) {
+Task<Result<CqlFit>> check_cql_table(TableAccess& tables, const proto::Definition& view) {
   const std::string table = folded(view.sink().cql_table());
   const size_t dot = table.find('.');
   TableAccess::Statement question{
       .text = "SELECT column_name, kind, type FROM system_schema.columns WHERE keyspace_name = ? AND table_name = ?",
       .values = {table.substr(0, dot), table.substr(dot + 1)}};
   std::map<std::string, std::string> columns;  // with their types
-  std::set<std::string> key, wanted_key;
+  std::set<std::string> key, clustering, wanted_key;
   do {
     CO_TRY(TableAccess::Rows page, co_await tables.execute(view.owner(), question));
     for (const std::vector<TableAccess::Value>& row : page.rows) {
       columns[row[0].value_or("")] = row[2].value_or("");
       if (row[1] == "partition_key" || row[1] == "clustering") key.insert(row[0].value_or(""));
+      if (row[1] == "clustering") clustering.insert(row[0].value_or(""));
     }
     question.page = std::move(page.next);
   } while (question.page);
@@ -90,7 +92,16 @@ Task<Result<std::vector<uint32_t>>> check_cql_table(TableAccess& tables, const p
   if (key != wanted_key)
     co_return fail(ErrorCode::invalid_argument, "the view's key must be the primary key of {}: {}", table,
                    fmt::join(key, ", "));
-  co_return converted_columns(view, columns);
+  CqlFit fit;
+  CO_TRY(fit.converted, converted_columns(view, columns));
+  for (const uint32_t place : view.sink().key()) {
+    const proto::Column& column = view.columns(static_cast<int>(place));
+    const std::string name = folded(column.name());
+    fit.key_forms.push_back(
+        cql_key_form(static_cast<Type>(column.type()), columns.at(name), clustering.contains(name)));
+  }
+  drop_exact_forms(fit.key_forms);
+  co_return fit;
 }
 
 Task<Status> write_cql_row(TableAccess& tables, const proto::Definition& view, const proto::Outgoing::Record& record,

@@ -271,7 +271,8 @@ std::string FlowRunner::problem(const Entry& view) const {
 
 std::string FlowRunner::warning(const Entry& view) const {
   if (!tenure_) return {};
-  return tenure_->feeds.warning(view);
+  std::string of_sink = tenure_->sinks.warning(view.definition.store());
+  return of_sink.empty() ? tenure_->feeds.warning(view) : of_sink;
 }
 
 }  // namespace asterism::streams

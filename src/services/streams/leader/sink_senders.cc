@@ -37,7 +37,9 @@ Task<Status> run_calls(Executor& executor, std::deque<Task<Status>> calls) {
 }  // namespace
 
 void SinkSenders::start(const Schema& schema, const AllProgress& progress) {
-  std::erase_if(outside_, [&](const auto& each) { return !schema.by_store.contains(each.first); });
+  const auto is_dropped = [&](const auto& each) { return !schema.by_store.contains(each.first); };
+  std::erase_if(outside_, is_dropped);
+  std::erase_if(warnings_, is_dropped);
   for (const auto& [store, each] : progress) {
     const auto view = schema.by_store.find(store);
     if (each.outbox_end() == 0 || view == schema.by_store.end() || sending_.contains(store)) continue;
@@ -49,6 +51,8 @@ void SinkSenders::start(const Schema& schema, const AllProgress& progress) {
 }
 
 std::string SinkSenders::problem(StoreId store) const { return sending_.contains(store) ? sending_.at(store) : ""; }
+
+std::string SinkSenders::warning(StoreId store) const { return warnings_.contains(store) ? warnings_.at(store) : ""; }
 
 Result<std::optional<SinkSenders::Next>> SinkSenders::next_of(StoreId store) const {
   const FlowMachine* replica = flows_.replica(flow_);
@@ -175,6 +179,12 @@ Result<std::vector<proto::Outgoing>> SinkSenders::entries_from(StoreId store, Ne
   return entries;
 }
 
+Task<Result<std::unique_ptr<FeedSink>>> SinkSenders::open_sink(const Entry& view) {
+  CO_TRY(const SinkFit fit, co_await fit_outside_sink(flows_.context, view));
+  warnings_[view.definition.store()] = fit.warning_for(view.definition.sink());
+  co_return co_await open_outside_sink(flows_.context, view.definition, own_writer_);
+}
+
 Task<Status> SinkSenders::send_outside(const Entry& view, Next next) {
   const StoreId store = view.definition.store();
   proto::SinkState& state = next.state;
@@ -196,7 +206,7 @@ Task<Status> SinkSenders::send_outside(const Entry& view, Next next) {
   // A sink is of no use after an error.
   std::unique_ptr<FeedSink> sink = std::move(outside_[store]);
   if (sink == nullptr) {
-    CO_TRY(sink, co_await open_outside_sink(flows_.context, view.definition, own_writer_));
+    CO_TRY(sink, co_await open_sink(view));
   }
   CO_TRY_STATUS(co_await sink->write(first, std::move(rows)));
   outside_[store] = std::move(sink);

@@ -21,6 +21,8 @@ class SinkSenders {
   void start(const Schema& schema, const AllProgress& progress);
   /// Empty if the view's latest entry was sent.
   std::string problem(StoreId store) const;
+  /// Why the view's table in a database may get wrong rows. It is found when the sink is opened.
+  std::string warning(StoreId store) const;
   /// Records that are too large for their topics. Their senders wait until a step has put them among the errors.
   const std::map<StoreId, SourceNews::Refusal>& refusals() const { return refusals_; }
 
@@ -38,6 +40,7 @@ class SinkSenders {
   Task<Status> send_to_topic(const Entry& view, Next& next);
   Task<Status> send_to_table(const Entry& view, Next& next);
   Result<std::vector<proto::Outgoing>> entries_from(StoreId store, Next& next) const;
+  Task<Result<std::unique_ptr<FeedSink>>> open_sink(const Entry& view);
   Task<Status> send_outside(const Entry& view, Next next);
   Task<Status> send_to_files(const Entry& view, Next next);
 
@@ -49,6 +52,7 @@ class SinkSenders {
   std::optional<int64_t> own_producer_;     // for a planted bug
   const uint64_t own_writer_ = flows_.context.defects.has(defect::new_sink_writer) ? flows_.context.random.next() : 0;
   std::map<StoreId, std::unique_ptr<FeedSink>> outside_;  // of the views that are not sending now
+  std::map<StoreId, std::string> warnings_;
   TaskGroup tasks_;
 };
 

@@ -109,7 +109,20 @@ Task<Result<std::unique_ptr<FeedSink>>> open_outside_sink(const ServiceContext& 
       .writer = writer != 0 ? writer : sink.writer()};
   for (const proto::Column& column : view.columns()) target.columns.push_back(column.name());
   for (const uint32_t column : sink.key()) target.key.push_back(target.columns[column]);
+  for (const uint32_t column : sink.text_columns()) {
+    // A json keeps the text, and PostgreSQL assigns it to a jsonb.
+    const auto type = static_cast<Type>(view.columns(static_cast<int>(column)).type());
+    const std::string_view element = element_of(type) == Type::jsonb ? "jsonb" : "json";
+    target.text_types[target.columns[column]] = fmt::format("{}{}", element, is_array(type) ? "[]" : "");
+  }
   co_return co_await feeds->open_sink(std::move(target));
+}
+
+Task<Result<SinkFit>> fit_outside_sink(const ServiceContext& context, const Entry& view) {
+  const proto::Sink& sink = view.definition.sink();
+  if (sink.outside().service() != proto::Outside::DATABASES) co_return SinkFit();
+  CO_TRY(const auto table, co_await open_outside(context, sink.outside(), view.relation->owner, {}));
+  co_return fit_database_sink(*view.relation, sink, table->shape());
 }
 
 Origins origins_in(const FeedShape& shape, const Relation& table) {

@@ -4,6 +4,7 @@
 #include "front/feeds/feeds.h"
 #include "front/service/service.h"
 #include "services/streams/catalog/schema.h"
+#include "services/streams/source/sink_fit.h"
 #include "services/streams/types/error.h"
 
 namespace asterism::streams {
@@ -19,6 +20,8 @@ Task<Result<std::unique_ptr<FeedSource>>> open_outside(const ServiceContext& con
 /// `writer` replaces the view's own unless it is 0.
 Task<Result<std::unique_ptr<FeedSink>>> open_outside_sink(const ServiceContext& context, const proto::Definition& view,
                                                           uint64_t writer = 0);
+/// How the view fits the present table of its sink. Keys and queues take all rows as they are.
+Task<Result<SinkFit>> fit_outside_sink(const ServiceContext& context, const Entry& view);
 
 /// Those that the table's columns have in a source of this shape.
 Origins origins_in(const FeedShape& shape, const Relation& table);
