@@ -453,6 +453,29 @@ def test_a_sink_that_cannot_work_is_refused(postgres, sql, text, message):
         sql("CREATE MATERIALIZED VIEW refused " + text)
 
 
+def test_a_loop_is_refused_however_its_tables_are_named(postgres, sql):
+    postgres.execute("""CREATE TABLE ring (n int PRIMARY KEY) PARTITION BY RANGE (n);
+                        CREATE TABLE ring_part PARTITION OF ring DEFAULT; CREATE VIEW ring_view AS TABLE ring;
+                        CREATE TABLE relay (n int PRIMARY KEY);
+                        CREATE SCHEMA apart; CREATE TABLE apart.ring (n int PRIMARY KEY)""")
+    sql("""CREATE TABLE ring () WITH (database = 'shop'); CREATE TABLE relay () WITH (database = 'shop');
+           CREATE TABLE ring_keys (n int) WITH (keys = 'ring:*', keys_database = '03');
+           CREATE MATERIALIZED VIEW onward WITH (database = 'shop', table = 'public.relay', key = 'n') AS TABLE ring;
+           CREATE MATERIALIZED VIEW aside WITH (database = 'shop', table = 'apart.ring', key = 'n') AS TABLE ring""")
+    loops = [(f"database = 'shop', table = '{table}'", source) for source in ("ring", "relay")
+             for table in ("ring", "RING", 'shop."public".ring', "ring_part", "ring_view")]
+    for sink, source in [*loops, ("keys = 'ring:', keys_database = 3", "ring_keys")]:
+        with pytest.raises(psycopg.errors.InvalidParameterValue, match="without an end"):
+            sql(f"CREATE MATERIALIZED VIEW refused WITH ({sink}, key = 'n') AS TABLE {source}")
+
+    # A change of names closes a loop afterwards.
+    postgres.execute("DROP TABLE apart.ring; CREATE VIEW apart.ring AS TABLE relay")
+    sql("CREATE MATERIALIZED VIEW back WITH (database = 'shop', table = 'apart.ring', key = 'n') AS TABLE ring")
+    postgres.execute("CREATE OR REPLACE VIEW apart.ring AS TABLE public.ring; INSERT INTO ring VALUES (1)")
+    wait_until(lambda: "without an end" in (sql.status("back", "problem")[0] or ""), 30, "a warning")
+    sql("DROP TABLE ring, relay, ring_keys CASCADE")
+
+
 @pytest.mark.parametrize("columns", ["id, name", "name, id"])
 def test_a_keyed_sink_keeps_the_row_that_is_left(cluster, sql, columns):
     name = "left_" + columns[:2]

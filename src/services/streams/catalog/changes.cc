@@ -3,8 +3,8 @@
 #include <ranges>
 #include <set>
 
-#include "engine/base/ascii.h"
 #include "engine/base/contains.h"
+#include "services/streams/catalog/loops.h"
 #include "services/streams/catalog/options.h"
 #include "services/streams/catalog/record_sources.h"
 
@@ -182,47 +182,15 @@ void add_copies(const Schema& schema, const Plan& plan, proto::Definition& view,
   }
 }
 
-/// Whether the source's rows may be among those that the sink writes. A view reads its files only once.
-bool writes_source(const proto::Sink& sink, const Entry& source) {
-  if (source.reads_topic()) return sink.topic() == source.definition.source().topic();
-  if (!source.reads_outside()) return false;
-  const proto::Outside &read = source.definition.source().outside(), &written = sink.outside();
-  if (read.service() == proto::Outside::TABLES) return folded(sink.cql_table()) == read.place() + "." + read.name();
-  if (!sink.has_outside() || read.service() != written.service() || read.place() != written.place()) return false;
-  if (read.service() != proto::Outside::KEYS) return read.name() == written.name();
-  const std::string literal = read.name().substr(0, read.name().find_first_of("*?[\\"));
-  return literal.starts_with(written.name()) || (literal != read.name() && written.name().starts_with(literal));
-}
-
-/// The source by which the sink's rows reach the plan, also through other views and their sinks. Null if there is none.
-const Entry* way_back(const Schema& schema, const Plan& plan, const proto::Sink& sink) {
-  std::vector<const Plan*> unseen{&plan};
-  std::set<RelationId> seen;
-  while (!unseen.empty()) {
-    const Plan& next = *unseen.back();
-    unseen.pop_back();
-    for (const Input& input : next.inputs) {
-      if (!seen.insert(input.relation).second) continue;
-      const Entry& read = *schema.find(input.relation);
-      if (read.relation->kind == Relation::Kind::materialized_view) unseen.push_back(read.relation->plan.get());
-      if (writes_source(sink, read)) return &read;
-      for (const auto& [id, writer] : schema.entries)
-        if (writes_source(writer->definition.sink(), read)) unseen.push_back(writer->relation->plan.get());
-    }
-  }
-  return nullptr;
-}
-
 SqlResult<proto::Definition> define_materialized(const Schema& schema, const Relation& view) {
   proto::Definition definition = definition_of(view);
   definition.set_flow(choose_flow(schema, *view.plan));
   definition.set_store(view.id);
   if (!names_sink(view)) return definition;
   TRY(*definition.mutable_sink(), sink_of(view));
-  const Entry* source = way_back(schema, *view.plan, definition.sink());
-  if (source == nullptr) return definition;
-  return sql_error(sqlstate::invalid_parameter_value, "the view would read what it writes to {}, without an end",
-                   source->reads_topic() ? "topic " + definition.sink().topic() : source->relation->name);
+  TableNames as_written;
+  TRY_STATUS(check_no_loop(schema, view, definition.sink(), as_written));
+  return definition;
 }
 
 /// Puts an unnamed source for each known relation that the view names, and makes it read these. They take its id and

@@ -87,12 +87,14 @@ Task<SqlResult<Relation>> complete_outside_table(const ServiceContext& context, 
   co_return table;
 }
 
-/// That the new view's owner can follow all rows of other services that it reads.
+/// That the new view's owner can follow all rows of other services that it reads, and that it writes none of them.
 Task<SqlStatus> check_followed(const ServiceContext& context, const Schema& schema,
                                const proto::CatalogChange& change) {
   CO_TRY(const auto with_view, schema.changed(change));
-  const Relation& view = *with_view->find(change.put().rbegin()->id())->relation;
+  const Entry& entry = *with_view->find(change.put().rbegin()->id());
+  const Relation& view = *entry.relation;
   if (view.kind != Relation::Kind::materialized_view) co_return SqlStatus();
+  if (entry.definition.has_sink()) CO_TRY_STATUS(co_await check_no_loop_now(context, *with_view, entry));
   std::map<RelationId, Origins> origins;
   for (const Input& input : view.plan->inputs) {
     const Entry& source = *with_view->find(input.relation);

@@ -181,8 +181,15 @@ Result<std::vector<proto::Outgoing>> SinkSenders::entries_from(StoreId store, Ne
 
 Task<Result<std::unique_ptr<FeedSink>>> SinkSenders::open_sink(const Entry& view) {
   CO_TRY(const SinkFit fit, co_await fit_outside_sink(flows_.context, view));
-  warnings_[view.definition.store()] = fit.warning_for(view.definition.sink());
-  co_return co_await open_outside_sink(flows_.context, view.definition, own_writer_);
+  CO_TRY(auto sink, co_await open_outside_sink(flows_.context, view.definition, own_writer_));
+  std::string warning = fit.warning_for(view.definition.sink());
+  const std::shared_ptr<const Schema> schema = flows_.catalog.schema();
+  if (schema->by_store.contains(view.definition.store())) {
+    const SqlStatus checked = co_await check_no_loop_now(flows_.context, *schema, view);
+    if (!checked && checked.error().state == sqlstate::invalid_parameter_value) warning = checked.error().message;
+  }
+  warnings_[view.definition.store()] = std::move(warning);
+  co_return std::move(sink);
 }
 
 Task<Status> SinkSenders::send_outside(const Entry& view, Next next) {

@@ -3,8 +3,10 @@
 #include <fmt/ranges.h>
 
 #include "engine/base/contains.h"
+#include "engine/base/retry.h"
 #include "front/feeds/listing.h"
 #include "front/service/neighbours.h"
+#include "services/streams/catalog/loops.h"
 #include "services/streams/sql/origins.h"
 #include "services/streams/types/array.h"
 
@@ -116,6 +118,21 @@ Task<Result<std::unique_ptr<FeedSink>>> open_outside_sink(const ServiceContext& 
     target.text_types[target.columns[column]] = fmt::format("{}{}", element, is_array(type) ? "[]" : "");
   }
   co_return co_await feeds->open_sink(std::move(target));
+}
+
+Task<SqlStatus> check_no_loop_now(const ServiceContext& context, const Schema& schema, const Entry& view) {
+  for (TableNames names;;) {
+    CO_TRY_STATUS(check_no_loop(schema, *view.relation, view.definition.sink(), names));
+    if (names.unknown.empty()) co_return SqlStatus();
+    const std::set<TableNames::Name> wanted = std::exchange(names.unknown, {});
+    for (const TableNames::Name& name : wanted) {
+      CO_TRY(Feeds * feeds, co_await usable_feeds(context, proto::Outside::DATABASES));
+      const auto table = co_await feeds->open({.user = name.user, .place = name.database, .name = name.table}, {});
+      if (!table && may_pass(table.error())) co_return std::unexpected(SqlError(table.error()));
+      // No rows pass through a table that its user cannot open.
+      names.known[name] = table ? (*table)->shape().tables : std::vector<std::string>();
+    }
+  }
 }
 
 Task<Result<SinkFit>> fit_outside_sink(const ServiceContext& context, const Entry& view) {

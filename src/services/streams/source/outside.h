@@ -20,6 +20,9 @@ Task<Result<std::unique_ptr<FeedSource>>> open_outside(const ServiceContext& con
 /// `writer` replaces the view's own unless it is 0.
 Task<Result<std::unique_ptr<FeedSink>>> open_outside_sink(const ServiceContext& context, const proto::Definition& view,
                                                           uint64_t writer = 0);
+/// check_no_loop() with the tables that the names in databases stand for now. The view is in the schema. Errors also:
+/// those of Feeds that may pass.
+Task<SqlStatus> check_no_loop_now(const ServiceContext& context, const Schema& schema, const Entry& view);
 /// How the view fits the present table of its sink. Keys and queues take all rows as they are.
 Task<Result<SinkFit>> fit_outside_sink(const ServiceContext& context, const Entry& view);
 
