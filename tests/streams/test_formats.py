@@ -219,6 +219,46 @@ def test_files_are_read_as_people_save_them(sql, table_of, name):
     assert sql("TABLE saved ORDER BY 1") == [("rum", 2), ("té", 1250.5)] and not sql.notices
 
 
+@pytest.mark.parametrize("name, content, options, rows", [
+    ("plain.csv", "Id,Name\n007,ada\n", "", [("007", "ada")]),
+    ("titled.csv", "\ufeffPeople\n\nid;name\n1,5;ada\n2;\n", "", [("1,5", "ada"), ("2", None)]),
+    ("indexed.csv.gz", gzip.compress(b",id,name\n0,1,ada\n"), "", [("1", "ada")]),
+    ("tabs.tsv", "id\tname\n1\tada\n", ", header = true", [("1", "ada")]),
+    ("lines.json", '{"id": 1}\n{"id": 2.5, "name": "ada"}\n', "", [(1, None), (Decimal("2.5"), "ada")]),
+    ("array.json", '[{"id": true,\n "name": [1]}]', "", [(True, [1])])])
+def test_a_table_without_columns_takes_those_of_its_file(sql, table_of, name, content, options, rows):
+    table_of(name, content, "", options)
+    assert sql("TABLE saved") == sql("SELECT id, name FROM saved") == rows
+
+
+@pytest.mark.parametrize("name, content, columns, cause", [
+    ("twice.csv", "a,a\n1,2\n", "", 'two have the name "a"'), ("bare.tsv", "1\t2\n", "", "header = true"),
+    ("empty.csv", "", "", "is empty"), ("wrapped.json", '{"data": [{"id": 1}]}', "", 'wrapped in the member "data"'),
+    ("deeper.json", '{\n "ok": true,\n "result": {"rows": [{"id": 1}]}\n}\n', "id int", 'the member "result"."rows"')])
+def test_a_file_whose_columns_or_rows_are_not_found_is_refused_with_the_cause(table_of, name, content, columns, cause):
+    with pytest.raises(psycopg.Error, match=cause):
+        table_of(name, content, columns)
+
+
+def test_wrapped_rows_are_read_through_their_member(sql, table_of):
+    table_of("wrapped.json", '{"data": [{"id": 1}, {"id": 2}]}', "data jsonb")
+    assert sql("SELECT id FROM saved, jsonb_to_recordset(data) AS r (id int)") == [(1,), (2,)]
+
+
+@pytest.mark.parametrize("subject", ["inferred-value", "by.record"])
+def test_a_table_without_columns_takes_those_of_its_avro_schema(cluster, sql, subject):
+    topic = subject.replace(".", "_").removesuffix("-value")
+    create = f"CREATE TABLE {topic} () WITH (topic = '{topic}', format = 'avro')"
+    with pytest.raises(psycopg.errors.InvalidTableDefinition, match="has an Avro schema"):
+        sql(create)
+    schema = record(Item=["null", "string"], n="long", at={"type": "long", "logicalType": "timestamp-micros"},
+                    tags={"type": "array", "items": "int"})
+    row = {"Item": "tea", "n": 2, "at": JUNE.replace(tzinfo=datetime.timezone.utc), "tags": [1]}
+    produce(cluster, topic, [avro_value(register(cluster, subject, schema), schema, row)])
+    sql(create)
+    assert sql(f"TABLE {topic}") == sql(f"SELECT item, n, at, tags FROM {topic}") == [tuple(row.values())]
+
+
 def test_a_last_row_with_a_total_is_no_row(sql, table_of):
     content = "item,price\nTotal,1\ntea,2\nTotal,3\n\n"
     table_of("total.csv", content, "item text, price int")

@@ -13,6 +13,7 @@
 #include "services/streams/leader/cql_sink.h"
 #include "services/streams/source/files.h"
 #include "services/streams/source/outside.h"
+#include "services/streams/source/topics.h"
 #include "services/streams/sql/time_plans.h"
 #include "services/streams/types/array.h"
 
@@ -46,6 +47,7 @@ Task<Status> check_files(FileAccess& files, const Entry& source, const Requester
   CO_TRY(FileListing listing, co_await list_files(files, source));
   if (listing.files.empty()) co_return Status();
   CO_TRY(const RecordPage page, co_await read_file(files, source, listing, 0, 0));
+  if (warned != nullptr && page.wraps_rows) co_return fail(ErrorCode::invalid_argument, "{}", page.doubt);
   if (warned != nullptr && !page.doubt.empty()) warned->notify(SqlError(sqlstate::warning, page.doubt));
   co_return Status();
 }
@@ -85,6 +87,34 @@ Task<SqlResult<Relation>> complete_outside_table(const ServiceContext& context, 
   CO_TRY(const auto opened, co_await open_outside(context, source.outside(), std::move(user), {}));
   CO_TRY_STATUS(take_shape(opened->shape(), table));
   co_return table;
+}
+
+/// For the table of a topic or of files that declares no columns. Only files and Avro name theirs.
+Task<SqlResult<Columns>> find_columns(const ServiceContext& context, const Requester& requester, Relation table) {
+  // These options name columns.
+  for (const char* name : {"event_time", "watermark", "idle_timeout", "lateness", "time_unit"})
+    table.options.erase(name);
+  table.owner = user_of(requester);
+  proto::Definition definition = definition_of(table);
+  CO_TRY(*definition.mutable_source(), source_of(table));
+  CO_TRY(const auto source, Entry::read(std::move(definition)));
+  if (source->reads_topic() && source->definition.source().format() != proto::Source::AVRO) {
+    requester.notify(SqlError(sqlstate::warning, fmt::format("table {} has only hidden columns, such as _key: a topic "
+                                                             "names its columns only in Avro",
+                                                             table.name)));
+    co_return Columns();
+  }
+  Columns columns;
+  if (source->reads_topic()) {
+    CO_TRY(columns, co_await find_avro_columns(context.neighbours, *source));
+  } else {
+    CO_TRY(columns, co_await find_file_columns(*context.neighbours.files, *source));
+  }
+  std::string shown;
+  for (const Column& column : columns)
+    shown += fmt::format("{}{} {}", shown.empty() ? "" : ", ", column.name, name_of(column.type));
+  requester.notify(SqlError(sqlstate::notice, fmt::format("the columns of {} are: {}", table.name, shown)));
+  co_return columns;
 }
 
 /// That the new view's owner can follow all rows of other services that it reads, and that it writes none of them.
@@ -359,9 +389,12 @@ Task<SqlStatus> ClusterDatabase::create(const Requester& requester, statement::C
   CO_TRY_STATUS(check_may_create(requester, create.relation.name));
   for (const auto& used : create.uses) CO_TRY_STATUS(check(requester, Permission::read, *used));
   const bool exists = schema(requester)->find(create.relation.name) != nullptr;
-  if (create.relation.kind == Relation::Kind::table && names_outside(create.relation) &&
-      !(exists && create.if_not_exists)) {
+  const bool is_new_source = create.relation.kind == Relation::Kind::table && !create.relation.options.empty() &&
+                             !(exists && create.if_not_exists);
+  if (is_new_source && names_outside(create.relation)) {
     CO_TRY(create.relation, co_await complete_outside_table(flows_.context, create.relation, user_of(requester)));
+  } else if (is_new_source && create.relation.columns.empty() && !exists) {
+    CO_TRY(create.relation.columns, co_await find_columns(flows_.context, requester, create.relation));
   }
   CO_TRY(const proto::CatalogChange change, co_await add_relation(requester, create));
   if (change.put().empty() || create.relation.kind != Relation::Kind::materialized_view) co_return SqlStatus();

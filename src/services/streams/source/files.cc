@@ -4,6 +4,7 @@
 #include "engine/runtime/executor.h"
 #include "services/streams/source/file_layout.h"
 #include "services/streams/source/file_text.h"
+#include "services/streams/source/found_columns.h"
 
 namespace asterism::streams {
 
@@ -24,7 +25,7 @@ class OpenFile {
   Task<Result<std::optional<RecordPage>>> read(FileAccess::Reader& file, const Entry& source, uint64_t offset) {
     work_ = file_work_bytes;
     for (size_t bytes = file_sample_bytes; !layout_; bytes *= 4) {
-      if (bytes > file_record_bytes_max) co_return too_long(0);
+      if (bytes > file_record_bytes_max) co_return too_long(source, 0);
       CO_TRY(const auto sample, co_await text_.read(file, 0, bytes, work_));
       if (!sample) co_return std::nullopt;
       if (!text_.is_plain() && !source.definition.source().reads_formats())
@@ -34,6 +35,7 @@ class OpenFile {
     }
     CO_TRY(auto page, co_await read_records(file, source, text_, offset));
     if (!page) co_return std::nullopt;
+    note_wrapped_rows(source, *page);
     CO_TRY(const bool is_decided, co_await decide(file, source, *page));
     if (!is_decided) page.reset();
     co_return page;
@@ -44,7 +46,18 @@ class OpenFile {
  private:
   static bool is_1252(const Entry& source) { return source.definition.source().is_windows_1252(); }
 
-  static std::unexpected<Error> too_long(uint64_t offset) {
+  static void note_wrapped_rows(const Entry& source, RecordPage& page) {
+    const bool is_one_record = page.first == 0 && page.ends_file && page.records.size() == 1;
+    if (!is_one_record || source.definition.source().format() != proto::Source::JSON) return;
+    page.doubt = wrapped_rows_in(*page.records[0].value, source.relation->columns).value_or("");
+    page.wraps_rows = !page.doubt.empty();
+  }
+
+  static std::unexpected<Error> too_long(const Entry& source, uint64_t offset) {
+    if (source.definition.source().format() == proto::Source::JSON)
+      return fail(ErrorCode::too_large,
+                  R"(the record at byte {} has more than {} MiB; it may wrap the rows, as {{"data": [...]}} does)",
+                  offset, file_record_bytes_max >> 20);
     return fail(ErrorCode::too_large, "the record at byte {} has more than {} MiB, or an open quote", offset,
                 file_record_bytes_max >> 20);
   }
@@ -60,7 +73,7 @@ class OpenFile {
       layout_->split(source, window->text, window->is_last, page);
       if (page.ends_file || page.next > from) co_return page;
     }
-    co_return too_long(from);
+    co_return too_long(source, from);
   }
 
   /// Gives the page the file's evidence: for each question that of the first page that has any. The survey's pages
@@ -118,6 +131,22 @@ Task<Result<FileListing>> list_files(FileAccess& access, const Entry& source) {
     for (const uint64_t part : {xxh3(file.path), file.info.id, file.info.version, file.info.bytes})
       listing.digest = hash_combine(listing.digest, part) | 1;
   co_return listing;
+}
+
+Task<SqlResult<Columns>> find_file_columns(FileAccess& access, const Entry& source) {
+  CO_TRY(const FileListing listing, co_await list_files(access, source));
+  const auto first =
+      std::ranges::find_if(listing.files, [](const FileListing::File& file) { return file.info.bytes > 0; });
+  if (first == listing.files.end())
+    co_return sql_error(sqlstate::invalid_table_definition, "the table's columns cannot be found: {} is empty",
+                        source.definition.source().path());
+  CO_TRY(const auto reader, co_await access.open(source.relation->owner, first->path));
+  FileText text(source.definition.source().is_windows_1252());
+  for (;; co_await yield_now()) {
+    int64_t work = file_work_bytes;
+    CO_TRY(const auto sample, co_await text.read(*reader, 0, file_page_bytes, work));
+    if (sample) co_return columns_of_file(source.definition.source(), sample->text, sample->is_last);
+  }
 }
 
 Task<Result<RecordPage>> read_file(FileAccess& access, const Entry& source, FileListing& listing, size_t file,

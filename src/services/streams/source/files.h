@@ -24,6 +24,9 @@ struct FileListing {
 
 /// The arguments must outlive the task. Errors: those of FileAccess; too_large.
 Task<Result<FileListing>> list_files(FileAccess& access, const Entry& source);
+/// For a table without columns: columns_of_file() of its first file that is not empty. Errors also: those of
+/// list_files().
+Task<SqlResult<Columns>> find_file_columns(FileAccess& access, const Entry& source);
 /// Some records of the listing's file from `offset` on, which is 0 or a page's `next` or a record's. The page is empty
 /// and does not advance while it must unpack or survey more of the file first. Errors also: invalid_argument, if the
 /// file is not as listed, is damaged, or its header lacks a column.

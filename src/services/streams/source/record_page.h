@@ -28,6 +28,8 @@ struct RecordPage {
   std::optional<uint64_t> total{};
   /// For a warning: which reading is taken for values that have two, where the file does not decide.
   std::string doubt{};
+  /// The file is one JSON object around its rows, as `doubt` says.
+  bool wraps_rows = false;
 };
 
 /// Confluent's serializers begin a value with a zero byte and its schema's id.

@@ -1,5 +1,8 @@
 #include "services/streams/source/topics.h"
 
+#include "engine/base/retry.h"
+#include "services/streams/source/found_columns.h"
+
 namespace asterism::streams {
 
 namespace {
@@ -30,6 +33,25 @@ Task<Status> add_schemas(SchemaAccess& registry, const Entry& source, RecordPage
   co_return Status();
 }
 
+/// None if the partitions end with no record that names a schema.
+Task<Result<std::optional<int32_t>>> recent_schema_id(TopicAccess& topics, const Entry& source) {
+  // A partition may end with deletions and the marks of transactions.
+  constexpr uint64_t records_looked_at = 100;
+  const std::string &topic = source.definition.source().topic(), &user = source.relation->owner;
+  const auto partitions = co_await topics.offsets(user, topic);
+  if (!partitions && partitions.error().code == ErrorCode::not_found) co_return std::nullopt;
+  CO_TRY_STATUS(partitions);
+  for (int32_t number = 0; const TopicAccess::Offsets& held : *partitions) {
+    const int32_t partition = number++;
+    if (held.start >= held.end) continue;
+    const uint64_t from = held.end - std::min(held.end - held.start, records_looked_at);
+    CO_TRY(const TopicAccess::Records read, co_await topics.read(user, topic, partition, from));
+    for (auto record = read.records.rbegin(); record != read.records.rend(); ++record)
+      if (record->value && schema_id_of(*record->value)) co_return schema_id_of(*record->value);
+  }
+  co_return std::nullopt;
+}
+
 }  // namespace
 
 Task<Result<RecordPage>> read_partition(const Neighbours& neighbours, const Entry& source, Bytes topic_id,
@@ -57,6 +79,23 @@ Task<Result<RecordPage>> read_partition(const Neighbours& neighbours, const Entr
   if (source.definition.source().format() == proto::Source::AVRO)
     CO_TRY_STATUS(co_await add_schemas(*neighbours.schemas, source, page));
   co_return page;
+}
+
+Task<SqlResult<Columns>> find_avro_columns(const Neighbours& neighbours, const Entry& source) {
+  const proto::Source& options = source.definition.source();
+  const std::string &user = source.relation->owner, subject = options.topic() + "-value";
+  // The empty text is no schema, so a subject without one stays as it is.
+  const auto latest = co_await neighbours.schemas->latest(user, subject, SchemaAccess::Format::avro, "");
+  if (!latest && may_pass(latest.error())) co_return std::unexpected(SqlError(latest.error()));
+  if (latest && latest->format == SchemaAccess::Format::avro) co_return columns_of_avro(options, latest->texts);
+  CO_TRY(const std::optional<int32_t> id, co_await recent_schema_id(*neighbours.topics, source));
+  if (id) {
+    CO_TRY(const auto schema, co_await neighbours.schemas->find(user, *id));
+    if (schema && schema->format == SchemaAccess::Format::avro) co_return columns_of_avro(options, schema->texts);
+  }
+  co_return sql_error(sqlstate::invalid_table_definition,
+                      "the table's columns cannot be found: neither subject {} nor a recent record has an Avro schema",
+                      subject);
 }
 
 }  // namespace asterism::streams
