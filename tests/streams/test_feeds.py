@@ -308,10 +308,10 @@ def test_a_type_that_is_read_as_text_compares_as_in_its_source_or_not_at_all(pos
             assert sql(query.format(relation)) == postgres.execute(query.format("shirts")).fetchall(), query
 
     postgres.execute("ALTER TABLE shirts ALTER note TYPE int USING note::int")
-    wait_until(lambda: "shirts.note has the type int4" in (sql.status("last_note", "problem")[0] or ""), 30, "a warning")
+    wait_until(lambda: "shirts.note has changed its type" in (sql.status("last_note", "problem")[0] or ""), 30, "a warning")
     assert sql.current("last_note") == [("9",)]
     sql("SELECT max(note) FROM shirts")
-    assert any("compared as text" in notice for notice in sql.notices)
+    assert any("has changed its type" in notice for notice in sql.notices)
     with pytest.raises(psycopg.errors.FeatureNotSupported, match="in its source"):
         sql("CREATE MATERIALIZED VIEW refused AS SELECT min(note) FROM shirts")
     sql("DROP TABLE shirts CASCADE")

@@ -60,7 +60,8 @@ Result<std::shared_ptr<const Entry>> Entry::read(proto::Definition definition) {
                     .uses = {definition.uses().begin(), definition.uses().end()},
                     .definition = definition.text(),
                     .owner = definition.owner(),
-                    .schema = definition.schema()};
+                    .schema = definition.schema(),
+                    .knows_origins = definition.knows_origins()};
   for (const proto::Column& column : definition.columns()) {
     if (column.has_origin())
       relation.origins[static_cast<uint32_t>(relation.columns.size())] = origin_of(column.origin());
@@ -116,6 +117,7 @@ proto::Definition definition_of(const Relation& relation) {
   definition.set_text(relation.definition);
   definition.set_owner(relation.owner);
   definition.set_schema(relation.schema);
+  definition.set_knows_origins(relation.knows_origins);
   if (!relation.added_values.empty()) append_row(relation.added_values, *definition.mutable_added_values());
   return definition;
 }

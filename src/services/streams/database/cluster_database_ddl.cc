@@ -135,6 +135,8 @@ Task<SqlStatus> check_followed(const ServiceContext& context, const Schema& sche
     if (!opened->shape().obstacle.empty())
       co_return sql_error(sqlstate::feature_not_supported, "{}", opened->shape().obstacle);
     CO_TRY_STATUS(check_shape(opened->shape(), source, input.needed));
+    if (const std::string changed = changed_types(opened->shape(), *source.relation, input.needed); !changed.empty())
+      co_return sql_error(sqlstate::feature_not_supported, "{}", changed);
     // A database checks permissions only when rows are read.
     CO_TRY_STATUS(co_await opened->scan({}));
     origins[input.relation] = origins_in(opened->shape(), *source.relation);

@@ -78,17 +78,12 @@ class OutsideReader final : public RowReader {
   /// The statement was checked against the origins that the table has stored.
   void warn_of_changed_types() const {
     const Relation& table = *source_->relation;
-    for (const auto& [place, origin] : origins_in(opened_->shape(), table)) {
-      const ColumnOrigin known = table.origins.contains(place) ? table.origins.at(place) : ColumnOrigin();
-      const bool is_less_alike = origin.is_string < known.is_string || origin.keeps_equality < known.keeps_equality ||
-                                 origin.keeps_order < known.keeps_order;
-      if (!needed_[place] || !is_less_alike) continue;
-      SqlError warning(sqlstate::warning,
-                       fmt::format("column {} is compared as text, unlike in its source, where it is {}", origin.column,
-                                   origin.type));
-      warning.hint = fmt::format("Create table {} again.", table.name);
-      requester_.notify(warning);
-    }
+    std::string warning = changed_types(opened_->shape(), table, needed_);
+    for (const auto& [place, origin] : origins_in(opened_->shape(), table))
+      if (!table.knows_origins && needed_[place] && !origin.keeps_order)
+        warning =
+            fmt::format("column {} is compared as text, unlike in its source; create the table again", origin.column);
+    if (!warning.empty()) requester_.notify(SqlError(sqlstate::warning, std::move(warning)));
   }
 
   void warn() const {

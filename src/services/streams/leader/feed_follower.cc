@@ -92,7 +92,9 @@ Task<Result<std::unique_ptr<FeedSource>>> FeedFollower::open() {
     const Status fits =
         source ? check_shape((*source)->shape(), *reader.source, columns_needed_by(reader)) : fail(source.error());
     reader.of.fault = fits ? "" : fits.error().message;
-    if (source) reader.origins = origins_in((*source)->shape(), *reader.source->relation);
+    if (!source) continue;
+    reader.origins = origins_in((*source)->shape(), *reader.source->relation);
+    reader.warning = changed_types((*source)->shape(), *reader.source->relation, columns_needed_by(reader));
   }
   const auto is_told = [](const Reader& reader) { return reader.of.fault == reader.progress.fault(); };
   if (!source && !std::ranges::all_of(readers_, is_told)) co_await offer(new_batch());

@@ -16,7 +16,9 @@ class FeedFollower {
     proto::InputProgress progress{};  // as of the latest step
     /// In its index of expiries: the rows before it were read after they had expired.
     Bytes expired_to{};
-    std::optional<Origins> origins{};  // of the source's columns, when it was last opened
+    /// As of the source's latest opening: origins_in() and changed_types().
+    std::optional<Origins> origins{};
+    std::string warning{};
   };
 
   /// All readers have the same source and owner. `wake` is called when there is work(). The flows must outlive it.

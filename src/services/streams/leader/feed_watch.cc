@@ -79,7 +79,9 @@ std::string FeedWatch::warning(const Entry& view) const {
   for (auto [each, end] = by_view_.equal_range(store); each != end; ++each) {
     for (size_t input = 0; input < inputs.size(); ++input) {
       const FeedFollower::Reader* reader = each->second->find(store, input);
-      if (reader != nullptr && reader->origins) origins[inputs[input].relation] = *reader->origins;
+      if (reader == nullptr) continue;
+      if (!reader->warning.empty()) return reader->warning;
+      if (reader->origins) origins[inputs[input].relation] = *reader->origins;
     }
   }
   const SqlStatus checked = check_comparisons(*flows_.catalog.schema(), *view.relation, origins);

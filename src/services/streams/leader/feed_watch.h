@@ -24,7 +24,7 @@ class FeedWatch {
   void want_pass(const proto::Request::Report::Pass& pass);
   /// Empty if the view's sources have none.
   std::string problem(StoreId view) const;
-  /// Where the view compares a column otherwise than its source does. Empty if it does not.
+  /// Where the view reads or compares a column otherwise than its source does. Empty if it does not.
   std::string warning(const Entry& view) const;
 
  private:

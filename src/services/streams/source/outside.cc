@@ -66,8 +66,12 @@ bool compares_alike(const FeedShape::Column& theirs, const Column& ours) {
 /// None where the values are here what they are there.
 std::optional<ColumnOrigin> origin_in(const FeedShape::Column& theirs, const Relation& table, const Column& ours) {
   ColumnOrigin origin{.column = table.name + "." + ours.name, .type = theirs.type};
-  if (element_of(ours.type) == Type::jsonb && (theirs.type == "json" || theirs.type == "_json")) return origin;
-  if (element_of(ours.type) != Type::text) return std::nullopt;
+  if (element_of(ours.type) != Type::text) {
+    const std::optional<Type> type = type_named(theirs.type);
+    const bool is_same = type == ours.type && !theirs.type.ends_with("json");
+    const bool is_exact = type && is_integer(*type) && (is_integer(ours.type) || ours.type == Type::numeric);
+    return is_same || is_exact ? std::nullopt : std::optional(origin);
+  }
   const bool is_text_of_array = theirs.type.starts_with('_') && !is_array(ours.type);
   origin.is_string = theirs.is_string && !is_text_of_array;
   origin.keeps_equality = theirs.keeps_equality;
@@ -156,6 +160,21 @@ Origins origins_in(const FeedShape& shape, const Relation& table) {
   return origins;
 }
 
+std::string changed_types(const FeedShape& shape, const Relation& table, const std::vector<bool>& needed) {
+  if (!table.knows_origins) return {};
+  for (auto [place, origin] : origins_in(shape, table)) {
+    const auto declared = table.origins.find(place);
+    // The table may have been renamed.
+    if (declared != table.origins.end()) origin.column = declared->second.column;
+    if (!needed[place] || (declared != table.origins.end() && declared->second == origin)) continue;
+    return fmt::format(
+        "column {} has changed its type or collation in its source, where it is {}, so its values or "
+        "their comparisons may differ here; create the table again",
+        origin.column, origin.type);
+  }
+  return {};
+}
+
 SqlStatus check_comparisons(const Schema& schema, const Relation& view, const std::map<RelationId, Origins>& origins) {
   const auto origins_of = [&](RelationId id) {
     return origins.contains(id) ? origins.at(id) : schema.find(id)->relation->origins;
@@ -178,6 +197,7 @@ SqlStatus take_shape(const FeedShape& shape, Relation& table) {
     if (takes_all || column.is_hidden)
       table.columns.push_back({.name = column.name, .type = type_in_sql(column), .is_hidden = column.is_hidden});
   table.origins = origins_in(shape, table);
+  table.knows_origins = true;
   for (auto& [place, origin] : table.origins) {
     // Whoever declares text for a type that the dialect has, asks for the comparisons of text.
     const bool is_wanted_as_text = type_in_sql(*shape.column(table.columns[place].name)) != Type::text;

@@ -28,6 +28,8 @@ Task<Result<SinkFit>> fit_outside_sink(const ServiceContext& context, const Entr
 
 /// Those that the table's columns have in a source of this shape.
 Origins origins_in(const FeedShape& shape, const Relation& table);
+/// A warning if a needed column has another origin than when the table was declared. Otherwise it is empty.
+std::string changed_types(const FeedShape& shape, const Relation& table, const std::vector<bool>& needed);
 /// That the view compares columns as their sources do now. `origins` has those of origins_in() for its inputs in other
 /// services. Errors: feature_not_supported.
 SqlStatus check_comparisons(const Schema& schema, const Relation& view, const std::map<RelationId, Origins>& origins);

@@ -60,6 +60,8 @@ struct Relation {
   Row added_values{};
   /// Of a source in another service, and of the views that pass its columns on. See origins.h.
   Origins origins{};
+  /// Of such a source: it was declared by a release that notes origins, so a column without one had its own type.
+  bool knows_origins = false;
 };
 
 inline constexpr std::string_view public_schema = "public", system_schema = "pg_catalog",
