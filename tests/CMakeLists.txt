@@ -138,7 +138,7 @@ python_test(streams.clients 120 streams tests/streams --ignore tests/streams/tes
             --ignore tests/streams/test_large_statements.py --ignore tests/streams/test_feeds.py
             --ignore tests/streams/test_one_computer.py --ignore tests/streams/test_formats.py
             --ignore tests/streams/test_analytic_sql.py --ignore tests/streams/test_tpch.py
-            --ignore tests/streams/test_definitions.py
+            --ignore tests/streams/test_definitions.py --ignore tests/streams/test_random_tables.py
             --ignore tests/streams/test_windows.py --ignore tests/streams/test_nexmark.py)
 python_test(streams.windows 240 streams tests/streams/test_windows.py tests/streams/test_nexmark.py)
 python_test(streams.definitions 180 streams tests/streams/test_definitions.py)
@@ -148,6 +148,7 @@ python_test(streams.feeds 150 streams tests/streams/test_feeds.py)
 python_test(streams.one_computer 240 streams tests/streams/test_one_computer.py)
 python_test(streams.large 90 streams tests/streams/test_large_statements.py)
 python_test(streams.random 90 streams tests/streams/test_random_sql.py)
+python_test(streams.random_tables 180 streams tests/streams/test_random_tables.py)
 add_test(NAME long.streams CONFIGURATIONS long
          COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider -m long tests/streams
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
