@@ -74,7 +74,7 @@ constexpr const char* description_details = R"sql(
   'columns', ARRAY(SELECT json_build_object(
     'name', attname, 'quoted', quote_ident(attname), 'type', concat(repeat('_', arrays), type), 'modifier', modifier,
     'base', format_type(base, -1), 'is_domain', base <> atttypid, 'is_enum', typtype = 'e', 'locale', locale,
-    'is_inexact', NOT collisdeterministic,
+    'is_inexact', NOT collisdeterministic, 'is_text_only', (SELECT typreceive = 0 FROM pg_type WHERE oid = base),
     'operators', (SELECT json_object_agg(amopstrategy, format('OPERATOR(%s.%s)', oprnamespace::regnamespace, oprname))
                   FROM pg_opclass JOIN pg_am m ON m.oid = opcmethod JOIN pg_amop ON amopfamily = opcfamily
                   JOIN pg_operator o ON o.oid = amopopr
@@ -174,6 +174,7 @@ TableDescription::Comparison comparison_of_column(const boost::json::value& fact
   return {.name = described_text(facts, "quoted"),
           .type = described_text(facts, "base"),
           .is_domain = described(facts, "is_domain") == true,
+          .has_binary_input = described(facts, "is_text_only") != true,
           .equal = described_text(operators, "3", "="),
           .greater = described_text(operators, "5", ">")};
 }

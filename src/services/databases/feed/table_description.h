@@ -12,6 +12,7 @@ struct TableDescription {
     std::string name;
     std::string type;  // without its domains
     bool is_domain = false;
+    bool has_binary_input = true;
     std::string equal, greater;  // operators
 
     /// `value` is of the column's type. The operators of enums take no domain.

@@ -56,13 +56,24 @@ class PostgresSink final : public FeedSink {
         end);
   }
 
-  /// The relation `r` of the objects' values, beside `e` with their numbers from 1 on. A row of nulls stands for the
-  /// members that an object lacks, because the constraints of domains are not checked on it.
+  /// The relation `r` of the objects' values, beside `e` with their numbers from 1 on.
   std::string records_of(const std::vector<BytesView>& objects) const {
-    return fmt::format(
-        "json_array_elements({0}) WITH ORDINALITY e (value, n), json_populate_record(ROW((NULL::{1}).*)::{1}, e.value) "
-        "r",
-        in_quotes(fmt::format("[{}]", fmt::join(objects, ",")), '\''), table_);
+    return fmt::format("json_array_elements({}) WITH ORDINALITY e (value, n), {}",
+                       in_quotes(fmt::format("[{}]", fmt::join(objects, ",")), '\''), record_reader());
+  }
+
+  std::string record_reader() const {
+    std::vector<std::string> typed;
+    bool needs_base_types = false;
+    for (const std::string& name : target_.columns) {
+      const TableDescription::Comparison& column = comparisons_.at(name);
+      typed.push_back(fmt::format("{} {}", column.name, column.type));
+      // PostgreSQL reads no JSON into a domain over such a type, as aclitem is one.
+      needs_base_types |= column.is_domain && !column.has_binary_input;
+    }
+    if (needs_base_types) return fmt::format("json_to_record(e.value) r ({})", fmt::join(typed, ", "));
+    // A row of nulls stands for the members that an object lacks, because no domain's constraint is checked on it.
+    return fmt::format("json_populate_record(ROW((NULL::{0}).*)::{0}, e.value) r", table_);
   }
 
   /// The columns' values in records_of().
