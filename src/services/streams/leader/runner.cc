@@ -22,6 +22,12 @@ Duration cost_of(const StepOrder& order) {
   return 100us + static_cast<int64_t>(records) * 5us;
 }
 
+void allow_formats(FeatureLevel level, StepOrder& order) {
+  order.writes_blocks = level >= row_blocks_feature_level;
+  order.writes_tags = level >= join_tags_feature_level;
+  order.holds_output = level >= held_output_feature_level;
+}
+
 }  // namespace
 
 FlowRunner::FlowRunner(Flows& flows, Cursors& cursors, uint32_t flow)
@@ -147,10 +153,8 @@ Task<SqlStatus> FlowRunner::take_step(bool takes_writes) {
                   .flow = flow_,
                   .version = head.version(),
                   .defects = context.defects,
-                  .writes_blocks = context.member.cluster.level() >= row_blocks_feature_level,
-                  .writes_tags = context.member.cluster.level() >= join_tags_feature_level,
-                  .holds_output = context.member.cluster.level() >= held_output_feature_level,
                   .wave_rows = wave_rows_};
+  allow_formats(context.member.cluster.level(), order);
   CO_TRY(order.progress, read_progress(flows_.replica(flow_)->state()));
   order.lacks_disk = lacks_disk_ = flows_.room.is_lacking();
   if (takes_writes) {
