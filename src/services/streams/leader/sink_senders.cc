@@ -179,17 +179,15 @@ Result<std::vector<proto::Outgoing>> SinkSenders::entries_from(StoreId store, Ne
   return entries;
 }
 
-Task<Result<std::unique_ptr<FeedSink>>> SinkSenders::open_sink(const Entry& view) {
-  CO_TRY(const SinkFit fit, co_await fit_outside_sink(flows_.context, view));
-  CO_TRY(auto sink, co_await open_outside_sink(flows_.context, view.definition, own_writer_));
-  std::string warning = fit.warning_for(view.definition.sink());
+Task<void> SinkSenders::find_warning(const Entry& view) {
+  const StoreId store = view.definition.store();
+  const Result<SinkFit> fit = co_await fit_outside_sink(flows_.context, view);
   const std::shared_ptr<const Schema> schema = flows_.catalog.schema();
-  if (schema->by_store.contains(view.definition.store())) {
-    const SqlStatus checked = co_await check_no_loop_now(flows_.context, *schema, view);
-    if (!checked && checked.error().state == sqlstate::invalid_parameter_value) warning = checked.error().message;
-  }
-  warnings_[view.definition.store()] = std::move(warning);
-  co_return std::move(sink);
+  // The table or the view is gone, which the next write notices.
+  if (!fit || !schema->by_store.contains(store)) co_return;
+  const SqlStatus checked = co_await check_no_loop_now(flows_.context, *schema, view);
+  const bool loops = !checked && checked.error().state == sqlstate::invalid_parameter_value;
+  warnings_[store] = loops ? checked.error().message : fit->warning_for(view.definition.sink());
 }
 
 Task<Status> SinkSenders::send_outside(const Entry& view, Next next) {
@@ -212,11 +210,13 @@ Task<Status> SinkSenders::send_outside(const Entry& view, Next next) {
   }
   // A sink is of no use after an error.
   std::unique_ptr<FeedSink> sink = std::move(outside_[store]);
-  if (sink == nullptr) {
-    CO_TRY(sink, co_await open_sink(view));
+  const bool is_first_write = sink == nullptr;
+  if (is_first_write) {
+    CO_TRY(sink, co_await open_outside_sink(flows_.context, view.definition, own_writer_));
   }
   CO_TRY_STATUS(co_await sink->write(first, std::move(rows)));
   outside_[store] = std::move(sink);
+  if (is_first_write) co_await find_warning(view);
   co_return co_await commit_sink(flows_, view, state);
 }
 

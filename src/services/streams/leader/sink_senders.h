@@ -21,7 +21,7 @@ class SinkSenders {
   void start(const Schema& schema, const AllProgress& progress);
   /// Empty if the view's latest entry was sent.
   std::string problem(StoreId store) const;
-  /// Why the view's table in a database may get wrong rows. It is found when the sink is opened.
+  /// Why the view's table in a database may get wrong rows. It is found after an opened sink's first write.
   std::string warning(StoreId store) const;
   /// Records that are too large for their topics. Their senders wait until a step has put them among the errors.
   const std::map<StoreId, SourceNews::Refusal>& refusals() const { return refusals_; }
@@ -40,7 +40,7 @@ class SinkSenders {
   Task<Status> send_to_topic(const Entry& view, Next& next);
   Task<Status> send_to_table(const Entry& view, Next& next);
   Result<std::vector<proto::Outgoing>> entries_from(StoreId store, Next& next) const;
-  Task<Result<std::unique_ptr<FeedSink>>> open_sink(const Entry& view);
+  Task<void> find_warning(const Entry& view);
   Task<Status> send_outside(const Entry& view, Next next);
   Task<Status> send_to_files(const Entry& view, Next next);
 
