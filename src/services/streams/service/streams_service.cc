@@ -1,5 +1,6 @@
 #include "services/streams/service/streams_service.h"
 
+#include "front/postgres/other_port.h"
 #include "services/streams/database/backup.h"
 #include "services/streams/database/cluster_database.h"
 #include "services/streams/defects.h"
@@ -19,14 +20,19 @@ class StreamsService final : public Service {
     server_.sessions().disk_bytes_of_others = [this] { return disk_bytes_of_others(); };
   }
 
-  Status listen(std::string_view, const Address& address) override { return server_.listen(address); }
+  Status listen(std::string_view, const Address& address) override {
+    port_ = address.port;
+    return server_.listen(address);
+  }
   void start() override {
     leaders_.start();
     database_.start();
     cdc_.start();
+    if (hints_ != nullptr) hints_->find_hint = [this](std::string_view relation) { return hint_for(relation); };
   }
 
   void stop() override {
+    if (hints_ != nullptr) hints_->find_hint = nullptr;
     cdc_.stop();
     server_.stop();
     database_.stop();
@@ -69,6 +75,15 @@ class StreamsService final : public Service {
   std::map<std::string, std::string> scope_names() const override { return {{"flows/", "SQL's tables and views"}}; }
 
  private:
+  /// For a client that has asked PostgreSQL's port for the relation.
+  std::string hint_for(std::string_view relation) const {
+    if (relation.starts_with("public.")) relation.remove_prefix(relation.find('.') + 1);
+    if (!flows_.catalog.schema()->by_name.contains(relation)) return "";
+    return fmt::format(
+        "The SQL of streams has a relation of this name: connect to port {}, or run asterism db attach DATABASE.",
+        port_);
+  }
+
   /// With less, the node would refuse writes: see DiskRoom. The margin is for what is written meanwhile.
   uint64_t disk_bytes_of_others() const {
     constexpr uint64_t compaction_bytes_max = 1 << 30, margin_bytes = 32 << 20;
@@ -77,6 +92,9 @@ class StreamsService final : public Service {
   }
 
   const ServiceContext context_;
+  postgres_wire::MissingRelationHints* const hints_ =
+      dynamic_cast<postgres_wire::MissingRelationHints*>(context_.neighbours.database_feeds);
+  uint16_t port_ = 0;
   Flows flows_{context_};
   FlowLeaders leaders_{flows_};
   FlowClient client_{flows_};

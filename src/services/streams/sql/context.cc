@@ -35,8 +35,12 @@ SqlResult<std::shared_ptr<const Relation>> Context::find(const Node& name) const
 
 SqlResult<std::shared_ptr<const Relation>> Context::find(std::string_view schema, std::string_view name) const {
   if (std::shared_ptr<const Relation> relation = catalog.find(schema, name)) return relation;
-  return sql_error(sqlstate::undefined_table, "relation \"{}{}{}\" does not exist", schema, schema.empty() ? "" : ".",
-                   name);
+  std::unexpected<SqlError> missing = sql_error(sqlstate::undefined_table, "relation \"{}{}{}\" does not exist", schema,
+                                                schema.empty() ? "" : ".", name);
+  missing.error().hint =
+      "This is the SQL of streams. PostgreSQL's tables are on port 5432; CREATE TABLE name () WITH (database = "
+      "'DATABASE') makes one readable here.";
+  return missing;
 }
 
 uint32_t Context::rows_of(const std::shared_ptr<const Relation>& relation) {
