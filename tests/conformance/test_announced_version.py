@@ -62,6 +62,11 @@ def test_long_names_and_the_status_of_a_views_build(session):
     built = {(host.host_id, "SUCCESS") for host in session.cluster.metadata.all_hosts()}
     query = "SELECT host_id, status FROM system_distributed.view_build_status WHERE keyspace_name = %s AND view_name = %s"
     wait_until(lambda: set(map(tuple, session.execute(query, (session.keyspace, view)))) == built, 60, "the build", every=0.2)
+    # The keyspace is only a part of the partition key, as in Cassandra.
+    of_keyspace = "SELECT host_id, status FROM system_distributed.view_build_status WHERE keyspace_name = %s"
+    assert set(map(tuple, session.execute(of_keyspace + " ALLOW FILTERING", (session.keyspace,)))) >= built
+    with pytest.raises(InvalidRequest, match="ALLOW FILTERING"):
+        session.execute(of_keyspace, (session.keyspace,))
     wait_until(lambda: session.execute(f"SELECT k FROM {view} WHERE v = 2").one() == (1,), 30, "the view's row")
     with pytest.raises(InvalidRequest, match="222"):
         session.execute(f"CREATE TABLE {table}x (k int PRIMARY KEY)")
