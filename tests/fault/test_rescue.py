@@ -1,6 +1,7 @@
 """`asterism rescue` on real processes (docs/operate/disaster.md#rescue)."""
 
 import contextlib
+import itertools
 import json
 import shutil
 
@@ -204,6 +205,48 @@ def test_an_interrupted_rescue_goes_on(cluster):
     report = rescue(cluster)
     assert states(cluster) == {"n1": "up"} and counts(cluster) == (ROWS, RECORDS)
     assert rescue(cluster) == report
+
+
+def test_a_view_that_is_behind_its_sinks_goes_on_writing_and_names_the_doubt(tmp_path):
+    """The two survivors are cut off one after the other, so some flows and partitions are older than others."""
+    views = range(4)
+    with Cluster(tmp_path / "data", nodes=5, datacenters=2) as cluster:
+        cluster.nodes.sort(key=lambda node: node["datacenter"] == "dc1")
+
+        def create(v):
+            shop.run(cluster, "topic", "create", f"out{v}", "--partitions", 3)
+            streams.psql(cluster, f"CREATE TABLE t{v} (n int)",
+                         f"CREATE MATERIALIZED VIEW v{v} WITH (topic = 'out{v}') AS SELECT n FROM t{v}")
+
+        def insert(node, numbers):
+            with streams.connect(cluster, node) as connection:
+                for v, n in itertools.product(views, numbers):
+                    connection.execute(f"INSERT INTO t{v} VALUES ({n})")
+
+        def query(statement, node=0):
+            with streams.connect(cluster, node) as connection:
+                return streams.rows(connection, statement)
+
+        def in_topic(v):
+            return {json.loads(record[3])["n"] for each in shop.records(cluster, f"out{v}", 3) for record in each}
+
+        for v in views:
+            create(v)
+        for survivor in (0, 1):
+            insert(4, range(30 * survivor, 30 * survivor + 30))
+            wait_until(lambda: query("SELECT sum(unsent_records) FROM asterism_views", 4) == [(0,)], 60, "the rows are sent")
+            cluster.cut_off(survivor)
+        destroy(cluster, 2, 3, 4)
+        for survivor in (0, 1):
+            cluster.rejoin(survivor)
+        del cluster.nodes[2:]
+        wait_until(lambda: run(cluster, "rescue", "--yes").returncode == 0, 60, "the rescue")
+        insert(0, range(-7, 0))
+        for v in views:
+            wait_until(lambda: in_topic(v) >= set(range(-7, 0)), 30, f"the new rows in out{v}")
+        create("new")
+        doubted = query("SELECT name FROM asterism_views WHERE problem LIKE '%rescue%' ORDER BY name")
+        assert doubted == [(f"v{v}",) for v in views]
 
 
 @pytest.mark.parametrize("lost, left", [("dc1", "dc2"), ("dc2", "dc1")])

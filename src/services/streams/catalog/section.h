@@ -22,7 +22,7 @@ inline constexpr FeatureLevel drafts_feature_level = 18;
 inline constexpr FeatureLevel time_feature_level = 18;
 /// Held output in a flow's map: see flow/held_output.h.
 inline constexpr FeatureLevel held_output_feature_level = 19;
-/// Sink.key_forms and text_columns.
+/// Sink.key_forms, text_columns and shunned_nodes, and SinkState.shunned_nodes.
 inline constexpr FeatureLevel sink_forms_feature_level = 19;
 
 /// Used by one core. The member must outlive it.

@@ -5,6 +5,7 @@
 #include "services/streams/database/sink_cuts.h"
 #include "services/streams/flow/layout.h"
 #include "services/streams/flow/pair_list.h"
+#include "services/streams/flow/topic_sink.h"
 
 namespace asterism::streams {
 
@@ -26,6 +27,7 @@ Result<Bytes> as_restored(BytesView key, Bytes value, const proto::Sink& written
   proto::SinkState sink;
   TRY_STATUS(group_set::parse(value, sink));
   sink.clear_topic_id();
+  sink.set_shunned_nodes(written.shunned_nodes());
   return sink.SerializeAsString();
 }
 
@@ -89,10 +91,11 @@ void hint_at_queues(const Schema& schema, const proto::Request::Open& open, cons
   for (int i = 0; i < open.stores_size(); ++i) {
     const proto::Sink& sink = schema.by_store.at(open.stores(i))->definition.sink();
     if (!sink.has_outside() || sink.outside().service() != proto::Outside::QUEUES) continue;
-    const uint64_t sent = reply.stores(i).sink().sent_records();
-    out.add_hint({.service = "queues",
-                  .item = sink.outside().name(),
-                  .numbers = {static_cast<int64_t>(sink.writer()), static_cast<int64_t>(sent)}});
+    const proto::SinkState& state = reply.stores(i).sink();
+    out.add_hint(
+        {.service = "queues",
+         .item = sink.outside().name(),
+         .numbers = {static_cast<int64_t>(writer_in_use(sink, state)), static_cast<int64_t>(state.sent_records())}});
   }
 }
 
@@ -184,6 +187,7 @@ Task<Status> StreamsBackup::restore(RestoreOrder order, BackupReader& in) {
     CO_TRY_STATUS(co_await flows_.create(definition.flow()));
     // The sink may have had later rows of the saved writer.
     if (definition.sink().writer() != 0) definition.mutable_sink()->set_writer(flows_.context.random.next() | 1);
+    if (definition.has_sink()) definition.mutable_sink()->set_shunned_nodes(shunned_nodes(flows_));
     stores[definition.store()] = &definition;
     definition.set_store(next++);
   }

@@ -10,6 +10,7 @@
 #include "services/streams/flow/layout.h"
 #include "services/streams/flow/outbox.h"
 #include "services/streams/flow/pair_list.h"
+#include "services/streams/flow/topic_sink.h"
 #include "services/streams/leader/cql_sink.h"
 #include "services/streams/source/files.h"
 #include "services/streams/source/outside.h"
@@ -243,6 +244,7 @@ Task<SqlStatus> ClusterDatabase::complete_sink(const Requester& requester, proto
   proto::Sink& sink = *view.mutable_sink();
   const bool is_level = context.member.cluster.level() >= feeds_feature_level;
   if (sink.has_outside() || !sink.directory().empty()) sink.set_writer(context.random.next() | 1);
+  sink.set_shunned_nodes(shunned_nodes(flows_));
   SinkFit fit;
   if (sink.has_outside()) {
     CO_TRY(const auto entry, Entry::read(view));

@@ -17,8 +17,8 @@ std::string path_in(const proto::Sink& sink, std::string_view name) {
   return fmt::format("{}{}{}", sink.directory(), sink.directory().ends_with('/') ? "" : "/", name);
 }
 
-std::string path_of_file(const proto::Sink& sink, uint64_t number) {
-  return path_in(sink, fmt::format("part-{:08}-{:016x}.json", number, sink.writer()));
+std::string path_of_file(const proto::Sink& sink, const proto::SinkState& state) {
+  return path_in(sink, fmt::format("part-{:08}-{:016x}.json", state.file(), writer_in_use(sink, state)));
 }
 
 /// None if there is no such file.
@@ -44,12 +44,12 @@ Task<Status> create_whole(FileAccess& files, std::string user, std::string aside
 Task<Result<size_t>> write_to_files(FileAccess& files, Random& random, const proto::Definition& view,
                                     std::span<const proto::Outgoing> entries, proto::SinkState& state) {
   const proto::Sink& sink = view.sink();
-  CO_TRY(std::optional<uint64_t> size, co_await size_of_file(files, view.owner(), path_of_file(sink, state.file())));
+  CO_TRY(std::optional<uint64_t> size, co_await size_of_file(files, view.owner(), path_of_file(sink, state)));
   // Somebody may have taken the file away.
   if (state.file_bytes() > 0 && (!fits_file(entries[0], state) || size < state.file_bytes())) {
     state.set_file(state.file() + 1);
     state.set_file_bytes(0);
-    CO_TRY(size, co_await size_of_file(files, view.owner(), path_of_file(sink, state.file())));
+    CO_TRY(size, co_await size_of_file(files, view.owner(), path_of_file(sink, state)));
   }
   const uint64_t offset = state.file_bytes();
   if (offset == 0) state.set_file_span(entries[0].time_us() / file_span_us);
@@ -61,7 +61,7 @@ Task<Result<size_t>> write_to_files(FileAccess& files, Random& random, const pro
     pass_entry(entry, state);
   }
   const size_t bytes = lines.size();
-  const std::string path = path_of_file(sink, state.file());
+  const std::string path = path_of_file(sink, state);
   const std::string aside = path_in(sink, fmt::format(".part-{:016x}", random.next()));
   if (size)
     CO_TRY_STATUS(co_await files.write_at(view.owner(), path, offset, std::move(lines)));

@@ -275,7 +275,7 @@ std::string FlowRunner::problem(const Entry& view) const {
 
 std::string FlowRunner::warning(const Entry& view) const {
   if (!tenure_) return {};
-  std::string of_sink = tenure_->sinks.warning(view.definition.store());
+  std::string of_sink = tenure_->sinks.warning(view);
   return of_sink.empty() ? tenure_->feeds.warning(view) : of_sink;
 }
 

@@ -52,7 +52,13 @@ void SinkSenders::start(const Schema& schema, const AllProgress& progress) {
 
 std::string SinkSenders::problem(StoreId store) const { return sending_.contains(store) ? sending_.at(store) : ""; }
 
-std::string SinkSenders::warning(StoreId store) const { return warnings_.contains(store) ? warnings_.at(store) : ""; }
+std::string SinkSenders::warning(const Entry& view) const {
+  if (view.definition.has_sink() && view.definition.sink().shunned_nodes() < shunned_nodes(flows_))
+    return "since the cluster's rescue, its sink may lack rows or have rows that the view has lost; to be sure, create "
+           "the view again with an empty sink";
+  const StoreId store = view.definition.store();
+  return warnings_.contains(store) ? warnings_.at(store) : "";
+}
 
 Result<std::optional<SinkSenders::Next>> SinkSenders::next_of(StoreId store) const {
   const FlowMachine* replica = flows_.replica(flow_);
@@ -88,6 +94,12 @@ Task<void> SinkSenders::send_all(std::shared_ptr<const Entry> view) {
 }
 
 Task<Status> SinkSenders::send(const Entry& view, Next next) {
+  if (next.state.shunned_nodes() < shunned_nodes(flows_)) {
+    next.state.set_shunned_nodes(shunned_nodes(flows_));
+    next.state.clear_topic_id();
+    outside_.erase(view.definition.store());
+    co_return co_await commit_sink(flows_, view, next.state);
+  }
   if (view.definition.sink().has_outside()) co_return co_await send_outside(view, std::move(next));
   if (!view.definition.sink().directory().empty()) co_return co_await send_to_files(view, std::move(next));
   const StoreId store = view.definition.store();
@@ -212,7 +224,8 @@ Task<Status> SinkSenders::send_outside(const Entry& view, Next next) {
   std::unique_ptr<FeedSink> sink = std::move(outside_[store]);
   const bool is_first_write = sink == nullptr;
   if (is_first_write) {
-    CO_TRY(sink, co_await open_outside_sink(flows_.context, view.definition, own_writer_));
+    const uint64_t writer = own_writer_ != 0 ? own_writer_ : writer_in_use(view.definition.sink(), state);
+    CO_TRY(sink, co_await open_outside_sink(flows_.context, view.definition, writer));
   }
   CO_TRY_STATUS(co_await sink->write(first, std::move(rows)));
   outside_[store] = std::move(sink);

@@ -21,8 +21,8 @@ class SinkSenders {
   void start(const Schema& schema, const AllProgress& progress);
   /// Empty if the view's latest entry was sent.
   std::string problem(StoreId store) const;
-  /// Why the view's table in a database may get wrong rows. It is found after an opened sink's first write.
-  std::string warning(StoreId store) const;
+  /// Why the view's sink may have wrong rows. For a table in a database it is found after an opened sink's first write.
+  std::string warning(const Entry& view) const;
   /// Records that are too large for their topics. Their senders wait until a step has put them among the errors.
   const std::map<StoreId, SourceNews::Refusal>& refusals() const { return refusals_; }
 
