@@ -1,8 +1,12 @@
 # The libraries, unit tests and fuzzers of the folders of src/ (docs/internals/building.md).
 
 # The compiler's options for code whose speed does not matter.
-set(unoptimised $<$<CONFIG:Release>:-O0 -fno-profile-use -fno-profile-generate>)
-set(no_unwinding $<$<CONFIG:Release>:-fignore-exceptions>)
+set(unoptimised $<$<CONFIG:Release,Sanitize>:-O0 -fno-profile-use -fno-profile-generate>)
+set(no_unwinding $<$<CONFIG:Release,Sanitize>:-fignore-exceptions>)
+set(unit_timeout_s 600)
+if(CMAKE_BUILD_TYPE STREQUAL "Sanitize")
+  set(unit_timeout_s 3600)
+endif()
 
 # match_length(OUT SOURCE PATH…): the length of the longest PATH that is the source or a directory above it, or 0.
 # Paths are relative to the folder and lack the ending. "." is the whole folder.
@@ -70,7 +74,7 @@ function(add_unit_tests name)
   target_compile_options(${name}_test PRIVATE ${unoptimised})
   use_precompiled_headers(${name}_test tests)
   add_test(NAME unit.${name} COMMAND ${name}_test --gtest_brief=1 WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
-  set_tests_properties(unit.${name} PROPERTIES TIMEOUT 600 LABELS "unit;quick" FAIL_REGULAR_EXPRESSION " SKIPPED ")
+  set_tests_properties(unit.${name} PROPERTIES TIMEOUT ${unit_timeout_s} LABELS "unit;quick" FAIL_REGULAR_EXPRESSION " SKIPPED ")
   set_property(GLOBAL APPEND PROPERTY unit_tests ${name}_test)
 endfunction()
 

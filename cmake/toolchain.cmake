@@ -16,8 +16,11 @@ set(CMAKE_OPTIMIZE_DEPENDENCIES ON)
 
 set(CMAKE_CXX_FLAGS_RELEASE "-O2")
 set(CMAKE_CXX_FLAGS_DEBUG "-O1 -g1")
-set(CMAKE_CXX_FLAGS_SANITIZE "-O1 -g1 -fno-omit-frame-pointer -fsanitize=address,undefined -fno-sanitize-recover=all")
-set(CMAKE_EXE_LINKER_FLAGS_SANITIZE "-fsanitize=address,undefined")
+# The checks of each access to a member, inlining and inline checks would make the build take three times as long.
+string(JOIN " " CMAKE_CXX_FLAGS_SANITIZE -O1 -g1 -fno-omit-frame-pointer -fno-inline-functions -mllvm -fast-isel
+       -fsanitize=address,undefined -fno-sanitize-recover=all -fsanitize-address-outline-instrumentation
+       -fno-sanitize=alignment,null,object-size,pointer-overflow,vptr,function)
+set(CMAKE_EXE_LINKER_FLAGS_SANITIZE "-fsanitize=address,undefined -Wno-unused-command-line-argument")
 set(CMAKE_C_FLAGS_SANITIZE "${CMAKE_CXX_FLAGS_SANITIZE}")
 
 add_compile_options(-Wall -Wextra -Wshadow -Woverloaded-virtual -Wimplicit-fallthrough -Werror
@@ -47,7 +50,7 @@ elseif(CMAKE_BUILD_TYPE STREQUAL "Release")
                       "SHELL:-mllvm -pgo-cold-func-opt=optnone")
 endif()
 
-# Fuzzers need coverage feedback from the code they exercise.
+# Fuzzers need coverage feedback from the code they exercise. Optimising that code would take longer than they run.
 if(ASTERISM_FUZZERS)
-  add_compile_options(-fsanitize=fuzzer-no-link)
+  add_compile_options(-fsanitize=fuzzer-no-link -O0)
 endif()
