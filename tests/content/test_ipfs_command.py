@@ -112,6 +112,34 @@ def test_a_history_keeps_hidden_files_and_leaves_a_users_pin(cluster, tmp_path):
     assert len(must(cluster, "ipfs", "log", "/docs").splitlines()) == 1
 
 
+def test_a_checkout_keeps_what_commits_have_left_out(cluster, tmp_path):
+    def write(*paths):
+        (tmp_path / "text").write_text("text")
+        for path in paths:
+            must(cluster, "fs", "put", "-f", tmp_path / "text", f"/app/{path}")
+
+    def checkout(*arguments):
+        return must(cluster, "ipfs", "checkout", "-f", *arguments).splitlines()[:-1]
+
+    write("index", "logs")
+    must(cluster, "ipfs", "commit", "/app")
+    write(".draft")
+    assert checkout("/app", "/app") == ["removed /app/.draft"]
+    write(".env")
+    must(cluster, "ipfs", "commit", "/app", "--no-hidden")  # the same tree
+    write("new/page", "new/deep/.key", "plain/page")
+    must(cluster, "ipfs", "commit", "/app", "--no-hidden")
+    assert checkout("/app~1", "/app") == ["removed /app/new/page", "removed /app/plain", "kept /app/.env",
+                                          "kept /app/new/deep/.key"]
+    assert must(cluster, "ipfs", "status", "/app").split() == ["removed", "/app/new/page", "removed", "/app/plain"]
+    assert "/app/new/deep/.key" in refusal(cluster, "checkout", "-f", "/app/logs", "/app/new")
+    must(cluster, "fs", "mv", "/app", "/moved-app")
+    for source in "/app~2", must(cluster, "ipfs", "add", "--cluster", "-Q", "/moved-app"):
+        assert sorted(checkout(source, "/moved-app")) == ["kept /moved-app/.env", "kept /moved-app/new/deep/.key"]
+    assert must(cluster, "fs", "cat", "/moved-app/.env", "/moved-app/new/deep/.key") == "texttext"
+    assert checkout("/app~2", "/moved-app", "--hidden") == ["removed /moved-app/.env", "removed /moved-app/new"]
+
+
 def test_a_history_outlives_other_records_of_its_name(cluster, tmp_path):
     def commit(text):
         (tmp_path / "page").write_text(text)

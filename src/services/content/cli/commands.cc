@@ -133,6 +133,7 @@ void add_ipfs_versions(CLI::App& ipfs, Chosen& chosen) {
                    &IpfsRun::checkout)
       .operands("revision-and-path", "A revision as for log, or /ipfs/CID; then a path of the cluster", 2, 2)
       .passed_flag("-f,--force", "Replace or remove all that differs at the path", "replace")
+      .passed_flag("--hidden", "Also remove names that begin with a dot and that commits have left out", "hidden")
       .uses_cluster_files();
 }
 

@@ -81,14 +81,20 @@ Task<Status> IpfsRun::prune() {
   });
 }
 
+/// A line for each path in the answer's member, which begins with the verb.
+static std::string path_lines(const boost::json::object& answer, const std::string& member, std::string_view verb) {
+  std::string lines;
+  const boost::json::array& paths = array_member(answer, member);
+  for (const boost::json::value& path : paths) lines += fmt::format("{} {}\n", verb, printable(path.as_string()));
+  if (const int64_t more = integer_member(answer, member + "Count") - std::ssize(paths); more > 0)
+    lines += fmt::format("{} {} more\n", verb, more);
+  return lines;
+}
+
 Task<Status> IpfsRun::checkout() {
   return tell(call_of("asterism/checkout"), [this](const boost::json::object& written) {
-    std::string removed;
-    const boost::json::array& paths = array_member(written, "Removed");
-    for (const boost::json::value& path : paths) removed += fmt::format("removed {}\n", printable(path.as_string()));
-    if (const int64_t more = integer_member(written, "RemovedCount") - std::ssize(paths); more > 0)
-      removed += fmt::format("removed {} more\n", more);
-    return fmt::format("{}wrote {}: {}, {}", removed, printable(options_.operands.at(1)),
+    const std::string lacking = path_lines(written, "Removed", "removed") + path_lines(written, "Kept", "kept");
+    return fmt::format("{}wrote {}: {}, {}", lacking, printable(options_.operands.at(1)),
                        plural(with_commas(static_cast<uint64_t>(integer_member(written, "Files"))), "file"),
                        byte_words(static_cast<uint64_t>(integer_member(written, "Bytes"))));
   });

@@ -4,6 +4,7 @@
 #include "services/content/unixfs/directory_importer.h"
 #include "services/content/unixfs/file_stream.h"
 #include "services/content/unixfs/listing.h"
+#include "services/content/unixfs/resolve.h"
 #include "services/content/unixfs/tree_importer.h"
 
 namespace asterism::content {
@@ -148,6 +149,7 @@ class ClusterTreeExport {
     std::string user, path;
     std::optional<FileAccess::Info> present;  // what is at the path
     std::string staging;                      // a directory that does not exist yet; empty: nothing is written
+    TrackedHidden tracked;
   };
 
   ClusterTreeExport(RequestBlocks& blocks, Order order, TreeProgress& progress)
@@ -164,18 +166,17 @@ class ClusterTreeExport {
       CO_TRY_STATUS(co_await stage_item(std::move(*item)));
       CO_TRY_STATUS(check_size());
     }
-    while (!open_.empty()) close_directory();
+    while (!open_.empty()) CO_TRY_STATUS(co_await close_directory());
     co_return Status();
   }
 
-  /// Yields the paths that are removed.
-  Task<Result<std::vector<std::string>>> apply() {
-    std::vector<std::string> removed;
+  Task<Result<Exported>> apply() {
+    Exported done{.kept = std::move(kept_)};
     for (const Change& change : changes_) {
       CO_TRY_STATUS(co_await apply_change(change));
-      if (change.staged.empty()) removed.push_back(change.target);
+      if (change.staged.empty()) done.removed.push_back(change.target);
     }
-    co_return removed;
+    co_return done;
   }
 
   /// The reverse of what apply() would do.
@@ -211,7 +212,7 @@ class ClusterTreeExport {
   }
 
   Status check_size() const {
-    if (changes_.size() + unmatched_entries_ <= TreeImporter::entries_max) return {};
+    if (changes_.size() + kept_.size() + unmatched_entries_ <= TreeImporter::entries_max) return {};
     return fail(ErrorCode::too_large, "{} differs in more than {} entries: check out to a new path", order_.path,
                 TreeImporter::entries_max);
   }
@@ -222,7 +223,7 @@ class ClusterTreeExport {
       const size_t slash = item.path.rfind('/');
       const std::string parent = slash == std::string::npos ? "" : item.path.substr(0, slash);
       const std::string name = item.path.substr(slash + 1);
-      while (open_.back().path != parent) close_directory();
+      while (open_.back().path != parent) CO_TRY_STATUS(co_await close_directory());
       if (!open_.back().staged.empty()) co_return co_await write(std::move(item), join_path(open_.back().staged, name));
       const auto entry = open_.back().unmatched.extract(name);
       present = entry ? std::optional(entry.mapped()) : std::nullopt;
@@ -237,6 +238,14 @@ class ClusterTreeExport {
         count_unchanged(item.node.size);
         co_return Status();
       }
+    }
+    if (present && present->directory) {
+      CO_TRY(const bool goes_whole, co_await plan_emptying(item.path));
+      if (!goes_whole)
+        co_return fail(ErrorCode::already_exists,
+                       "a file would replace the directory of {}, which the latest version lacks: "
+                       "move it away, or give --hidden",
+                       kept_.back());
     }
     const std::string staged = join_path(order_.staging, std::to_string(changes_.size()));
     changes_.push_back({.target = target_of(item.path),
@@ -265,12 +274,50 @@ class ClusterTreeExport {
     co_return Status();
   }
 
-  void close_directory() {
-    const OpenDirectory& closed = open_.back();
-    for (const auto& [name, info] : closed.unmatched)
-      if (!session_of_staging(name)) changes_.push_back({.target = join_path(target_of(closed.path), name)});
-    unmatched_entries_ -= closed.unmatched.size();
+  Task<Status> close_directory() {
+    const OpenDirectory closed = std::move(open_.back());
     open_.pop_back();
+    unmatched_entries_ -= closed.unmatched.size();
+    for (const auto& [name, info] : closed.unmatched) CO_TRY_STATUS(co_await plan_removal(closed.path, name, info));
+    co_return Status();
+  }
+
+  /// For an entry that the tree lacks. The recursion is bounded by the depth of the cluster's paths.
+  Task<Status> plan_removal(std::string directory, std::string name, FileAccess::Info entry) {
+    if (session_of_staging(name)) co_return Status();
+    const std::string path = join_path(directory, name);
+    bool goes_whole = true;
+    if (name.starts_with('.')) {
+      CO_TRY(goes_whole, co_await is_tracked(path));
+      if (!goes_whole) kept_.push_back(target_of(path));
+    } else if (entry.directory) {
+      CO_TRY(goes_whole, co_await plan_emptying(path));
+    }
+    if (goes_whole) changes_.push_back({.target = target_of(path)});
+    co_return check_size();
+  }
+
+  /// Yields whether the directory may go as a whole. If not, it has planned the removal of the entries that may go.
+  Task<Result<bool>> plan_emptying(std::string path) {
+    // A comparison names a directory that the tree lacks, and not its entries.
+    if (order_.tracked.all || order_.staging.empty()) co_return true;
+    const size_t changes_before = changes_.size(), kept_before = kept_.size();
+    for (std::optional<std::string> after = ""; after;) {
+      CO_TRY(const FileAccess::Page page, co_await files_.list(order_.user, target_of(path), *after));
+      after = page.next;
+      for (const auto& [name, info] : page.entries) CO_TRY_STATUS(co_await plan_removal(path, name, info));
+    }
+    if (kept_.size() > kept_before) co_return false;
+    changes_.resize(changes_before);
+    co_return true;
+  }
+
+  Task<Result<bool>> is_tracked(std::string path) {
+    if (order_.tracked.all || !order_.tracked.tree) co_return order_.tracked.all;
+    CO_TRY(std::vector<std::string> segments, split_path(path));
+    const auto found = co_await resolve_path(blocks_, {.root = *order_.tracked.tree, .segments = std::move(segments)});
+    if (!found && !is_missing_link(found.error())) co_return fail(found.error());
+    co_return found.has_value();
   }
 
   Task<Result<bool>> has_content(std::string path, UnixfsNode file) {
@@ -332,6 +379,7 @@ class ClusterTreeExport {
   std::vector<OpenDirectory> open_;  // from the root down to the latest item
   size_t unmatched_entries_ = 0;     // of all in open_
   std::vector<Change> changes_;
+  std::vector<std::string> kept_;  // paths of the cluster that are not tracked
 };
 
 }  // namespace
@@ -342,23 +390,26 @@ Task<Result<Imported>> import_cluster_tree(RequestBlocks& blocks, Caller caller,
   co_return co_await import.run();
 }
 
-Task<Result<std::vector<std::string>>> export_cluster_tree(RequestBlocks& blocks, Caller caller, Cid root,
-                                                           std::string path, bool replaces, TreeProgress& progress) {
+Task<Result<Exported>> export_cluster_tree(RequestBlocks& blocks, Caller caller, TreeExport wanted,
+                                           TreeProgress& progress) {
+  const std::string& path = wanted.path;
   FileAccess& files = blocks.repository().store.files();
   const std::string user = caller.file_user();
   const Result<FileAccess::Info> present = co_await files.find(user, path);
   if (!present && present.error().code != ErrorCode::not_found) co_return fail(present.error());
-  if (present && !replaces) co_return fail(ErrorCode::already_exists, "{} exists already: --force replaces it", path);
+  if (present && !wanted.replaces)
+    co_return fail(ErrorCode::already_exists, "{} exists already: --force replaces it", path);
   if (path == "/") co_return fail(ErrorCode::invalid_argument, "/ cannot be replaced");
   const std::string parent = path.substr(0, path.rfind('/'));
   CO_TRY_STATUS(co_await remove_left_stagings(blocks.repository().store, user, parent));
-  CO_TRY_STATUS(co_await blocks.writer().touch(root.hash));  // this opens the session
+  CO_TRY_STATUS(co_await blocks.writer().touch(wanted.root.hash));  // this opens the session
   const std::string staging = fmt::format("{}/{}{:016x}", parent, staging_prefix, blocks.writer().session());
-  ClusterTreeExport::Order order{.user = user, .path = std::move(path), .present = {}, .staging = staging};
+  ClusterTreeExport::Order order{
+      .user = user, .path = path, .present = {}, .staging = staging, .tracked = wanted.tracked};
   if (present) order.present = *present;
   ClusterTreeExport checkout(blocks, std::move(order), progress);
-  const Status staged = co_await checkout.stage(std::move(root));
-  Result<std::vector<std::string>> done;
+  const Status staged = co_await checkout.stage(wanted.root);
+  Result<Exported> done;
   if (staged)
     done = co_await checkout.apply();
   else
@@ -370,10 +421,16 @@ Task<Result<std::vector<std::string>>> export_cluster_tree(RequestBlocks& blocks
 }
 
 Task<Result<std::vector<ClusterChange>>> compare_cluster_tree(RequestBlocks& blocks, Caller caller, Cid root,
-                                                              std::string path, TreeProgress& progress) {
+                                                              std::string path, TrackedHidden tracked,
+                                                              TreeProgress& progress) {
   CO_TRY(const FileAccess::Info present, co_await blocks.repository().store.files().find(caller.file_user(), path));
-  ClusterTreeExport comparison(
-      blocks, {.user = caller.file_user(), .path = std::move(path), .present = present, .staging = ""}, progress);
+  ClusterTreeExport comparison(blocks,
+                               {.user = caller.file_user(),
+                                .path = std::move(path),
+                                .present = present,
+                                .staging = "",
+                                .tracked = std::move(tracked)},
+                               progress);
   CO_TRY_STATUS(co_await comparison.stage(std::move(root)));
   co_return comparison.changes_of_target();
 }

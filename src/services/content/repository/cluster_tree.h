@@ -26,13 +26,31 @@ struct TreeImport {
 Task<Result<Imported>> import_cluster_tree(RequestBlocks& blocks, Caller caller, TreeImport order,
                                            TreeProgress& progress);
 
+/// Which names that begin with a dot count as part of a directory of the cluster. If a tree lacks one of the others, it
+/// stays in an export, and is no change in a comparison.
+struct TrackedHidden {
+  bool all = true;
+  std::optional<Cid> tree{};  // unless `all`: those that this tree has at the same place
+};
+
+struct TreeExport {
+  Cid root;
+  std::string path;
+  bool replaces = false;
+  TrackedHidden tracked{};
+};
+/// Paths of the cluster that the tree lacks.
+struct Exported {
+  std::vector<std::string> removed{}, kept{};
+};
+
 /// Makes `path` equal to a file or a tree, in the caller's name. Directories and equal files that are there already are
 /// left alone. All that differs is written beside `path` first, and then renamed into place, one entry at a time.
-/// Symbolic links in the tree are an error. Yields the paths that it has removed. It also removes what interrupted
-/// exports have left beside `path`.
-/// Errors: already_exists unless `replaces`; too_large; those of FileAccess and TreeWalk.
-Task<Result<std::vector<std::string>>> export_cluster_tree(RequestBlocks& blocks, Caller caller, Cid root,
-                                                           std::string path, bool replaces, TreeProgress& progress);
+/// Symbolic links in the tree are an error. It also removes what interrupted exports have left beside `path`.
+/// Errors: already_exists unless `replaces`, and if a file would replace a directory in which a name stays; too_large;
+/// those of FileAccess and TreeWalk.
+Task<Result<Exported>> export_cluster_tree(RequestBlocks& blocks, Caller caller, TreeExport wanted,
+                                           TreeProgress& progress);
 
 struct ClusterChange {
   std::string path;  // of the cluster
@@ -40,6 +58,7 @@ struct ClusterChange {
 };
 /// How `path` has changed from a file or a tree, by path. It writes nothing. Errors: those of export_cluster_tree().
 Task<Result<std::vector<ClusterChange>>> compare_cluster_tree(RequestBlocks& blocks, Caller caller, Cid root,
-                                                              std::string path, TreeProgress& progress);
+                                                              std::string path, TrackedHidden tracked,
+                                                              TreeProgress& progress);
 
 }  // namespace asterism::content

@@ -13,11 +13,13 @@ namespace {
 constexpr std::string_view version_prefix = "/ipfs/", version_suffix = "/tree";
 
 Block block_of(const Version& version) {
-  Bytes bytes = encode_dag_cbor(Node::map({{"tree", Node::link(version.tree)},
-                                           {"parent", version.parent ? Node::link(*version.parent) : Node()},
-                                           {"message", Node::string(version.message)},
-                                           {"author", Node::string(version.author)},
-                                           {"time", Node::string(to_rfc3339(version.time))}}));
+  Node::Map fields{{"tree", Node::link(version.tree)},
+                   {"parent", version.parent ? Node::link(*version.parent) : Node()},
+                   {"message", Node::string(version.message)},
+                   {"author", Node::string(version.author)},
+                   {"time", Node::string(to_rfc3339(version.time))}};
+  if (version.with_hidden) fields.push_back({"hidden", Node::boolean(*version.with_hidden)});
+  Bytes bytes = encode_dag_cbor(Node::map(std::move(fields)));
   Cid cid = Cid::of(codec::dag_cbor, bytes);
   return {.cid = std::move(cid), .bytes = std::move(bytes)};
 }
@@ -29,6 +31,18 @@ std::optional<Cid> published_version(const proto::Name& name) {
   if (!path.ends_with(version_suffix)) return std::nullopt;
   const Result<Cid> cid = Cid::parse(path.substr(0, path.size() - version_suffix.size()));
   return cid && cid->codec == codec::dag_cbor ? std::optional(*cid) : std::nullopt;
+}
+
+/// Removes "~N" from the end of a revision, and returns N. 0 if it has none.
+uint64_t take_steps_back(std::string& revision) {
+  const size_t tilde = revision.rfind('~');
+  if (tilde == std::string::npos) return 0;
+  uint64_t back = 0;
+  const char* end = revision.data() + revision.size();
+  const auto number = std::from_chars(revision.data() + tilde + 1, end, back);
+  if (number.ptr != end || number.ec != std::errc()) return 0;
+  revision.resize(tilde);
+  return back;
 }
 
 Task<Result<Cid>> find_latest(Repository& repository, std::string name) {
@@ -105,19 +119,13 @@ Task<Result<Version>> read_version(BlockSource& source, Cid cid) {
   if (tree == nullptr || message == nullptr || author == nullptr || time == nullptr) co_return no_version();
   Version version{.cid = cid, .tree = *tree, .message = *message, .author = *author};
   if (parent != nullptr) version.parent = *parent;
+  version.with_hidden = node["hidden"].as_boolean();
   CO_TRY(version.time, from_rfc3339(*time));
   co_return version;
 }
 
 Task<Result<Version>> find_version(RequestBlocks& blocks, std::string revision) {
-  uint64_t back = 0;
-  if (const size_t tilde = revision.rfind('~'); tilde != std::string::npos) {
-    const char* end = revision.data() + revision.size();
-    const auto number = std::from_chars(revision.data() + tilde + 1, end, back);
-    const bool is_number = number.ptr == end && number.ec == std::errc();
-    if (is_number) revision.resize(tilde);
-    if (!is_number) back = 0;
-  }
+  const uint64_t back = take_steps_back(revision);
   CO_TRY(Cid latest, co_await find_latest(blocks.repository(), revision));
   CO_TRY(Version version, co_await read_version(blocks, std::move(latest)));
   for (uint64_t gone = 0; gone < back; ++gone) {
@@ -138,6 +146,14 @@ Task<Result<CommittedPath>> find_committed_path(RequestBlocks& blocks, std::stri
     end = path.rfind('/', end - 1);
   }
   co_return fail(ErrorCode::not_found, "{} lies in no version", to_utf8(path));
+}
+
+Task<Result<CommittedPath>> find_latest_path(RequestBlocks& blocks, std::string path) {
+  CO_TRY(CommittedPath found, co_await find_committed_path(blocks, path));
+  std::string revision = path.substr(0, path.size() - found.below.size());
+  if (take_steps_back(revision) == 0) co_return found;
+  CO_TRY(found.version, co_await find_version(blocks, std::move(revision)));
+  co_return found;
 }
 
 Task<Status> check_commit(Store& store, Caller caller, std::string key) {
@@ -167,13 +183,16 @@ Task<Result<Committed>> commit(RequestBlocks& blocks, Caller caller, Commit orde
                     .parent = latest_version(present),
                     .message = order.message,
                     .author = to_utf8(caller.file_user()),
-                    .time = repository.context.clock.wall_now()};
+                    .time = repository.context.clock.wall_now(),
+                    .with_hidden = order.with_hidden};
     bool is_new = true;
     if (version.parent) {
       const Result<Version> latest = co_await read_version(blocks, *version.parent);
       if (!latest && latest.error().code != ErrorCode::not_found) co_return fail(latest.error());
       if (!latest) version.parent.reset();  // the history was unpinned and collected
-      is_new = !latest || latest->tree != order.tree;
+      // The next checkout must know that this commit has left names out, also if the tree is the same.
+      const bool begins_to_omit = latest && latest->with_hidden == true && !order.with_hidden;
+      is_new = !latest || latest->tree != order.tree || begins_to_omit;
       if (!is_new) version = *latest;
     }
     if (is_new) {

@@ -1,6 +1,6 @@
 // A history of trees, as in Git. A version is a block of dag-cbor:
 //
-//   {"tree": link, "parent": link or null, "message": text, "author": text, "time": RFC 3339}
+//   {"tree": link, "parent": link or null, "message": text, "author": text, "time": RFC 3339, "hidden": boolean}
 //
 // A commit makes its version the head of the key, and the key's name lead to /ipfs/VERSION/tree. The head stays when
 // the name is published otherwise. The latest version is pinned, and through it all earlier ones.
@@ -20,6 +20,8 @@ struct Version {
   std::optional<Cid> parent{};
   std::string message{}, author{};
   WallTime time{};
+  /// Whether its commit took names that begin with a dot. Earlier releases did not record that.
+  std::optional<bool> with_hidden{};
 };
 
 /// Errors: also invalid_argument if the block is no version.
@@ -36,11 +38,14 @@ struct CommittedPath {
 };
 /// Splits "/site~1/a/b" behind the longest revision. Errors: also not_found.
 Task<Result<CommittedPath>> find_committed_path(RequestBlocks& blocks, std::string path);
+/// As find_committed_path(), but the version is the latest one, whatever "~N" says.
+Task<Result<CommittedPath>> find_latest_path(RequestBlocks& blocks, std::string path);
 
 struct Commit {
   std::string key;  // it is generated if there is none of this name
   Cid tree;
   std::string message{};
+  bool with_hidden = true;
 };
 struct Committed {
   Version version;

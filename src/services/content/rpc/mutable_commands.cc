@@ -157,7 +157,8 @@ Task<Status> files_cp(Call& call) {
   CO_TRY(const MutablePath target, co_await find_mutable(call, to));
   if (call.options.flag("force") && target.present && !target.is_directory()) {
     TreeProgress progress;
-    CO_TRY_STATUS(co_await export_cluster_tree(call.blocks, call.caller, cid, target.path, true, progress));
+    CO_TRY_STATUS(co_await export_cluster_tree(call.blocks, call.caller,
+                                               {.root = cid, .path = target.path, .replaces = true}, progress));
     co_return Status();
   }
   co_return co_await copy_to_mutable(call, cid, std::move(to), call.options.flag("parents"));
@@ -211,7 +212,8 @@ Task<Status> copy_to_mutable(Call& call, Cid root, std::string path, bool makes_
                    path);
   if (!makes_parents) CO_TRY_STATUS(co_await check_parent(call, path));
   TreeProgress progress;
-  CO_TRY_STATUS(co_await export_cluster_tree(call.blocks, call.caller, std::move(root), target.path, false, progress));
+  CO_TRY_STATUS(
+      co_await export_cluster_tree(call.blocks, call.caller, {.root = std::move(root), .path = target.path}, progress));
   co_return Status();
 }
 

@@ -60,9 +60,11 @@ Task<Result<json::object>> add_cluster_tree(Call& call, TreeProgress& progress) 
 Task<Result<json::object>> commit_cluster_tree(Call& call, TreeProgress& progress) {
   const std::string key = call.options.text("key", without_last_slashes(call.arguments[0]));
   CO_TRY_STATUS(co_await check_commit(call.store, call.caller, key));
-  // A checkout over the directory would lose what its version lacks.
   CO_TRY(const Imported tree, co_await import_argument(call, true, progress));
-  const Commit order{.key = key, .tree = tree.cid, .message = call.options.text("message")};
+  const Commit order{.key = key,
+                     .tree = tree.cid,
+                     .message = call.options.text("message"),
+                     .with_hidden = call.options.flag("hidden", true)};
   CO_TRY(const Committed done, co_await commit(call.blocks, call.caller, order));
   co_return json::object{{"Version", call.cids.text(done.version.cid)},
                          {"Tree", call.cids.text(done.version.tree)},
@@ -81,13 +83,17 @@ Task<Result<std::optional<Cid>>> find_in(Call& call, Version version, std::strin
   co_return fail(found.error());
 }
 
+/// Whether the error says only that a text names no version.
+bool is_no_version(const Error& error) {
+  return error.code == ErrorCode::not_found || error.code == ErrorCode::invalid_argument;
+}
+
 /// The tree of a revision, or else what an IPFS path, a CID or a path in a version leads to.
 Task<Result<Cid>> find_tree(Call& call, std::string text) {
   if (text.starts_with("/ipns/")) co_return co_await call.resolve_cid(text);
   const Result<Version> version = co_await find_version(call.blocks, without_last_slashes(text));
   if (version) co_return version->tree;
-  const ErrorCode why = version.error().code;
-  if (why != ErrorCode::not_found && why != ErrorCode::invalid_argument) co_return fail(version.error());
+  if (!is_no_version(version.error())) co_return fail(version.error());
   if (ContentPath::parse(text)) co_return co_await call.resolve_file(text);
   const Result<CommittedPath> path = co_await find_committed_path(call.blocks, text);
   if (!path) co_return fail(version.error());
@@ -103,17 +109,38 @@ Task<Result<CommittedPath>> find_revision(Call& call, std::string text) {
   co_return path ? path : fail(whole.error());
 }
 
+/// The latest version of the target decides, or else that of the source. Without either, no such name is tracked.
+Task<Result<TrackedHidden>> tracked_in_checkout(Call& call) {
+  if (call.options.flag("hidden") || !call.options.flag("replace")) co_return TrackedHidden();
+  // Peers are not asked for a history that was collected.
+  RequestBlocks stored(call.repository, Reach::cluster);
+  Result<CommittedPath> latest = co_await find_latest_path(stored, without_last_slashes(call.arguments[1]));
+  if (!latest && is_no_version(latest.error()))
+    latest = co_await find_latest_path(stored, without_last_slashes(call.arguments[0]));
+  if (!latest && is_no_version(latest.error())) co_return TrackedHidden{.all = false};
+  CO_TRY_STATUS(latest);
+  if (latest->version.with_hidden) co_return TrackedHidden{.all = *latest->version.with_hidden};
+  CO_TRY(std::optional<Cid> tree, co_await find_in(call, latest->version, latest->below));
+  co_return TrackedHidden{.all = false, .tree = std::move(tree)};
+}
+
+void add_paths(json::object& line, const std::string& name, const std::vector<std::string>& paths) {
+  constexpr size_t named_paths_max = 100;
+  if (paths.empty()) return;
+  line[name + "Count"] = paths.size();
+  json::array& named = line[name].emplace_array();
+  for (size_t i = 0; i < std::min(paths.size(), named_paths_max); ++i) named.emplace_back(paths[i]);
+}
+
 Task<Result<json::object>> check_out(Call& call, TreeProgress& progress) {
-  constexpr size_t named_removals_max = 100;
   CO_TRY(const Cid tree, co_await find_tree(call, call.arguments[0]));
-  CO_TRY(const auto removed,
-         co_await export_cluster_tree(call.blocks, call.caller, tree, without_last_slashes(call.arguments[1]),
-                                      call.options.flag("replace"), progress));
+  TreeExport order{
+      .root = tree, .path = without_last_slashes(call.arguments[1]), .replaces = call.options.flag("replace")};
+  CO_TRY(order.tracked, co_await tracked_in_checkout(call));
+  CO_TRY(const Exported done, co_await export_cluster_tree(call.blocks, call.caller, std::move(order), progress));
   json::object line{{"Tree", call.cids.text(tree)}, {"Files", progress.files}, {"Bytes", progress.bytes}};
-  if (removed.empty()) co_return line;
-  line["RemovedCount"] = removed.size();
-  json::array& paths = line["Removed"].emplace_array();
-  for (size_t i = 0; i < std::min(removed.size(), named_removals_max); ++i) paths.emplace_back(removed[i]);
+  add_paths(line, "Removed", done.removed);
+  add_paths(line, "Kept", done.kept);
   co_return line;
 }
 
@@ -191,8 +218,12 @@ Task<Status> list_changes(Call& call) {
 
 Task<Result<json::object>> list_uncommitted(Call& call, TreeProgress& progress) {
   const std::string path = without_last_slashes(call.arguments[0]);
-  CO_TRY(const Cid tree, co_await find_tree(call, call.options.text("key", path)));
-  CO_TRY(const auto changes, co_await compare_cluster_tree(call.blocks, call.caller, tree, path, progress));
+  const std::string revision = call.options.text("key", path);
+  CO_TRY(const Cid tree, co_await find_tree(call, revision));
+  const Result<CommittedPath> committed = co_await find_revision(call, revision);
+  if (!committed && !is_no_version(committed.error())) co_return fail(committed.error());
+  const TrackedHidden tracked{.all = !committed || committed->version.with_hidden.value_or(true)};
+  CO_TRY(const auto changes, co_await compare_cluster_tree(call.blocks, call.caller, tree, path, tracked, progress));
   for (const ClusterChange& change : changes)
     call.reply.add({{"Change", word_for(change.kind)}, {"Path", change.path}});
   co_return json::object{{"Tree", call.cids.text(tree)}, {"Changes", changes.size()}};
@@ -267,7 +298,7 @@ std::span<const Command> version_commands() {
        .needs = Permission::read,
        .required = "revision",
        .arguments_min = 2,
-       .syntax = {.flags = "replace", .ignored = "progress,p"}},
+       .syntax = {.flags = "replace hidden,H", .ignored = "progress,p"}},
       {.name = "asterism/log",
        .run = list_versions,
        .needs = Permission::read,
