@@ -132,6 +132,33 @@ def test_blocks_dags_and_cars(nodes):
     assert third.call("pin/ls", leaf)["Keys"][leaf]["Type"] == f"indirect through {root}"
 
 
+@pytest.mark.parametrize("codec", ["dag-cbor", "dag-json", "json"])
+def test_dag_put_keeps_a_document_or_refuses_it(nodes, codec):
+    def put(document, **options):
+        return nodes[0].call("dag/put", parts={"": document}, store_codec=codec, **options)["Cid"]["/"]
+
+    for document in b'[18446744073709551615,-9223372036854775808,100000000000000000000,0.1]', b'{"a":{"a":"\\":"},"b:":1}':
+        assert nodes[1].raw("dag/get", put(document)) == document
+    for document in b'{"wei":20000000000000000001}', b'[-9223372036854775809]':
+        assert "more than 64 bits" in refusal(put, document).message
+    for document in b'{"a":1,"a":2}', b'[{"b":{"a":1,"\\u0061":1}}]':
+        assert "repeated" in refusal(put, document).message
+    if codec != "dag-cbor":
+        assert "no UTF-8" in refusal(put, b"\x61\xff", input_codec="dag-cbor").message
+    if codec == "dag-json":
+        assert "as a link" in refusal(put, b'{"/":"bafkqaaa"}', input_codec="json").message
+
+
+def test_a_name_outlives_a_short_lifetime_while_its_key_exists(nodes):
+    cid = nodes[0].add(b"brief")
+    name = nodes[0].call("key/gen", "brief")["Id"]
+    nodes[0].call("name/publish", cid, key="brief", lifetime="1us")
+    assert nodes[1].call("name/resolve", name, offline=True) == {"Path": f"/ipfs/{cid}"}
+    nodes[0].call("name/publish", cid, key="brief", lifetime="1us")
+    nodes[0].call("key/rm", "brief")
+    assert "expired" in refusal(nodes[1].call, "name/resolve", name, offline=True).message
+
+
 def test_a_late_error_is_in_the_trailer(nodes):
     node = nodes[0]
     content = noise(2, 1_000_000)

@@ -49,4 +49,12 @@ Result<Bytes> encode_node(uint64_t codec, const Node& node) {
   }
 }
 
+Result<Bytes> convert_block(uint64_t from, uint64_t to, BytesView block) {
+  const auto is_json = [](uint64_t number) { return number == codec::dag_json || number == codec::json; };
+  TRY(const Node node, decode_node(from, block));
+  if (is_json(from)) TRY_STATUS(check_json_decodes_unchanged(block));
+  if (is_json(to)) TRY_STATUS(check_json_encodes_unchanged(node, to == codec::dag_json));
+  return encode_node(to, node);
+}
+
 }  // namespace asterism::content

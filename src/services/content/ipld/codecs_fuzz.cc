@@ -13,6 +13,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     const Result<Node> node = decode_node(number, block);
     if (!node) continue;
     ASSERT(links);
+    (void)convert_block(number, codec::dag_json, block);
     const Bytes encoded = encode_node(number, *node).value();
     const Node again = decode_node(number, encoded).value();
     ASSERT(links_of(number, encoded).value().size() == links->size());

@@ -209,7 +209,82 @@ class JsonEncoder {
   bool wrote_reserved_form_ = false;
 };
 
+/// Of valid JSON, in which each key has a colon outside strings.
+size_t count_written_keys(BytesView text) {
+  size_t keys = 0;
+  bool is_quoted = false;
+  for (size_t i = 0; i < text.size(); ++i) {
+    if (text[i] == ':' && !is_quoted) ++keys;
+    if (text[i] == '"') is_quoted = !is_quoted;
+    if (text[i] == '\\') ++i;
+  }
+  return keys;
+}
+
+/// An integer beyond 64 bits becomes a float. That is how the encoder's own large floats come back.
+Status check_is_not_rounded(BytesView digits) {
+  if (digits.find_first_of(".eE") != BytesView::npos) return {};
+  TRY(const Node number, json_float(digits));
+  if (fmt::format("{:.0f}", *number.as_floating()) == digits) return {};
+  return fail(ErrorCode::invalid_argument, "the integer {:.100} has more than 64 bits: write it as a string", digits);
+}
+
+/// Adds the keys of all its objects to `keys`.
+Status check_parsed(const boost::json::value& value, size_t& keys) {
+  spend_work(1);
+  if (is_marked_number(value)) return check_is_not_rounded(view_of(value.get_string()).substr(1));
+  if (value.is_array())
+    for (const boost::json::value& element : value.get_array()) TRY_STATUS(check_parsed(element, keys));
+  if (!value.is_object()) return {};
+  keys += value.get_object().size();
+  for (const boost::json::key_value_pair& member : value.get_object()) TRY_STATUS(check_parsed(member.value(), keys));
+  return {};
+}
+
+/// The value of a map that has only this key, or null.
+const Node* only_field(const Node& node, std::string_view key) {
+  return node.as_map() != nullptr && node.as_map()->size() == 1 ? node.find(key) : nullptr;
+}
+
+bool has_reserved_form(const Node& node) {
+  const Node* reserved = only_field(node, "/");
+  if (reserved == nullptr) return false;
+  const Node* digits = only_field(*reserved, "bytes");
+  return (digits != nullptr ? digits : reserved)->as_string() != nullptr;
+}
+
+Status check_json_text(std::string_view text) {
+  if (is_utf8(text)) return {};
+  return fail(ErrorCode::invalid_argument, "JSON cannot hold a string that is no UTF-8: use dag-cbor");
+}
+
 }  // namespace
+
+Status check_json_decodes_unchanged(BytesView block) {
+  JsonParser parser;
+  const boost::json::value* value = parser.parse(block);
+  if (value == nullptr) return fail(ErrorCode::corrupt, "invalid JSON: {}", parser.error());
+  size_t keys = 0;
+  TRY_STATUS(check_parsed(*value, keys));
+  if (keys != count_written_keys(block)) return fail(ErrorCode::invalid_argument, "invalid JSON: a key is repeated");
+  return {};
+}
+
+Status check_json_encodes_unchanged(const Node& node, bool is_dag) {
+  spend_work(1);
+  if (node.as_string() != nullptr) return check_json_text(*node.as_string());
+  if (node.as_list() != nullptr)
+    for (const Node& element : *node.as_list()) TRY_STATUS(check_json_encodes_unchanged(element, is_dag));
+  if (node.as_map() == nullptr) return {};
+  if (is_dag && has_reserved_form(node))
+    return fail(ErrorCode::invalid_argument,
+                "dag-json would read this map with the one key \"/\" as a link or as bytes: use dag-cbor");
+  for (const Node::Field& field : *node.as_map()) {
+    TRY_STATUS(check_json_text(field.key));
+    TRY_STATUS(check_json_encodes_unchanged(field.value, is_dag));
+  }
+  return {};
+}
 
 Bytes encode_dag_json(const Node& node) {
   JsonEncoder encoder(true);

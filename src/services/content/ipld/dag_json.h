@@ -15,4 +15,9 @@ Result<Bytes> encode_json(const Node& node);
 /// As decode_dag_json(), but "/" is a key like any other.
 Result<Node> decode_json(BytesView block);
 
+/// Errors: invalid_argument if decoding would round an integer or drop the value of a repeated key; corrupt.
+Status check_json_decodes_unchanged(BytesView block);
+/// Errors: invalid_argument for text that is no UTF-8, and with `is_dag` for a map that would become a link or bytes.
+Status check_json_encodes_unchanged(const Node& node, bool is_dag);
+
 }  // namespace asterism::content

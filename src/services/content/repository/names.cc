@@ -12,6 +12,13 @@ namespace {
 
 constexpr std::string_view ipns_prefix = "/ipns/";
 constexpr Duration signed_anew_after = std::chrono::hours(4);
+/// So that a record with a tiny lifetime is not written again for each reader.
+constexpr Duration renewed_lifetime_min = 1min;
+
+/// Of a record that the cluster has signed, as it was at that time.
+Duration lifetime_of(const proto::Name& name, const IpnsRecord& record) {
+  return std::min(record.valid_until.us - name.signed_us(), Publication().lifetime / 1us) * 1us;
+}
 
 void touch_target(const proto::Name& name, proto::Write& write) {
   const Result<IpnsRecord> record = decode_record(name.record());
@@ -44,7 +51,8 @@ Task<Result<proto::Name>> sign_anew(Store& store, PeerId name, proto::Name prese
   CO_TRY(const proto::Key key, co_await find_key(store, name.text()));
   CO_TRY(IpnsRecord record, decode_record(present.record()));
   const WallTime now = store.context().clock.wall_now();
-  record.valid_until = std::max(record.valid_until, WallTime{now.us + Publication().lifetime / 1us});
+  const Duration lifetime = std::max(lifetime_of(present, record), renewed_lifetime_min);
+  record.valid_until = std::max(record.valid_until, WallTime{now.us + lifetime / 1us});
   proto::Naming naming;
   naming.set_id(name.bytes());
   naming.set_replaces(present.record());
@@ -76,8 +84,11 @@ Task<Result<ResolvedName>> resolve_once(Repository& repository, std::string name
 Task<Result<proto::Name>> stored_name(Store& store, PeerId name) {
   proto::Name stored;
   CO_TRY_STATUS(co_await store.read(key_of(KeyKind::name, name.bytes()), stored));
+  // The record was signed elsewhere, or there is none.
+  if (stored.signed_us() == 0) co_return stored;
+  CO_TRY(const IpnsRecord record, decode_record(stored.record()));
   const int64_t age_us = store.context().clock.wall_now().us - stored.signed_us();
-  if (stored.signed_us() == 0 || age_us < signed_anew_after / 1us) co_return stored;
+  if (age_us < std::min(signed_anew_after, lifetime_of(stored, record) / 2) / 1us) co_return stored;
   // Without its key, or with full disks, the record lives as long as it says.
   co_return (co_await sign_anew(store, std::move(name), stored)).value_or(stored);
 }

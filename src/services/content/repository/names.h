@@ -40,8 +40,8 @@ std::optional<std::string> find_dnslink(const Repository& repository, std::strin
 
 // For the other parts of the repository.
 
-/// Empty if there is none; it may have expired. The cluster's own record is signed anew when it is some hours old, in
-/// the place of Kubo's republishing.
+/// Empty if there is none; it may have expired. The cluster's own record is signed anew when it is some hours old or
+/// half of its lifetime is over, in the place of Kubo's republishing.
 Task<Result<proto::Name>> stored_name(Store& store, PeerId name);
 /// The change that gives the key's name its next record.
 Result<proto::Naming> next_naming(const proto::Key& key, const proto::Name& present, const Publication& publication,

@@ -25,8 +25,7 @@ Result<uint64_t> codec_named(std::string_view name) {
 
 Result<Block> make_block(const BlockRecipe& recipe, Bytes bytes) {
   if (recipe.input_codec) {
-    TRY(const Node node, decode_node(*recipe.input_codec, bytes));
-    TRY(bytes, encode_node(recipe.codec, node));
+    TRY(bytes, convert_block(*recipe.input_codec, recipe.codec, bytes));
   }
   if (bytes.size() > block_bytes_max)
     return fail(ErrorCode::too_large,
