@@ -243,6 +243,19 @@ def test_the_link_of_a_private_torrent_says_what_is_missing(cluster, tmp_path):
     assert "use its .torrent file" in refusal(cluster, "get", link, "--dir", tmp_path, "--timeout", "3")
 
 
+def test_a_torrent_that_is_added_again_keeps_its_upload_limit(cluster, tmp_path):
+    def fetch(seconds):
+        return command("torrent", "get", link, "--dir", tmp_path, "--timeout", seconds, "--data", cluster.data).returncode
+
+    put(cluster, "/limited/slow", RANDOM.randbytes(1_000_000))
+    link = torrent(cluster, "seed", "/limited/slow", "--upload-limit", "16K")["magnet"]
+    torrent(cluster, "seed", "/limited/slow")
+    torrent(cluster, "get", link, "--into", "/limited")
+    assert fetch("4") == 3  # three nodes need 20 s
+    torrent(cluster, "seed", "/limited/slow", "--upload-limit", "0")
+    assert fetch("12") == 0
+
+
 def test_a_torrent_that_is_in_the_way_is_named_by_its_hash(cluster):
     put(cluster, "/first/twin", b"the same")
     put(cluster, "/second/twin", b"the same")

@@ -104,6 +104,11 @@ Status wait_for_fetch(const TorrentArguments& arguments, SwarmsClient& client, c
   return fail(report.timed_out(arguments.time_limit(), "the cluster goes on until asterism torrent stop " + hash));
 }
 
+void add_rate_limits(const TorrentArguments& arguments, json::object& body) {
+  if (arguments.upload_rate) body["upload_rate"] = *arguments.upload_rate;
+  if (arguments.download_rate) body["download_rate"] = *arguments.download_rate;
+}
+
 }  // namespace
 
 Status make_cluster_torrent(const TorrentArguments& arguments, bool seeds) {
@@ -114,8 +119,8 @@ Status make_cluster_torrent(const TorrentArguments& arguments, bool seeds) {
                     {"piece_bytes", make.piece_bytes},
                     {"private", make.is_private},
                     {"web_seeds", json_texts(make.web_seeds)},
-                    {"seed", seeds},
-                    {"upload_rate", arguments.upload_rate}};
+                    {"seed", seeds}};
+  add_rate_limits(arguments, body);
   if (arguments.no_tracker || !make.trackers.empty()) body["trackers"] = json_texts(make.trackers);
   TRY(const json::object begun, client.ask("make", std::move(body)));
   ProgressBar bar(!arguments.json);
@@ -136,11 +141,8 @@ Status make_cluster_torrent(const TorrentArguments& arguments, bool seeds) {
 Status get_cluster_torrent(const TorrentArguments& arguments, const swarms::Magnet& link,
                            const swarms::Metainfo* metainfo) {
   SwarmsClient client(arguments);
-  json::object body{{"into", arguments.into},
-                    {"only", json_texts(arguments.only)},
-                    {"magnet", link.to_string()},
-                    {"upload_rate", arguments.upload_rate},
-                    {"download_rate", arguments.download_rate}};
+  json::object body{{"into", arguments.into}, {"only", json_texts(arguments.only)}, {"magnet", link.to_string()}};
+  add_rate_limits(arguments, body);
   if (arguments.repair) body["repair"] = true;
   // A larger file does not fit into a request: the nodes fetch it from peers.
   if (const Bytes file = metainfo != nullptr ? metainfo->encode() : ""; file.size() <= sent_metainfo_bytes_max) {

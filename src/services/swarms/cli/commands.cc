@@ -109,7 +109,7 @@ CLI::App& add_torrent_command(CLI::App& parent, Chosen& chosen, const SharedArgu
   return command;
 }
 
-void add_size_option(CLI::App& command, const char* name, uint64_t& bytes, const char* help) {
+void add_size_option(CLI::App& command, const char* name, auto& bytes, const char* help) {
   command.add_option(name, bytes, help)->transform(CLI::AsSizeValue(false).description(""))->type_name("SIZE");
 }
 
@@ -130,7 +130,7 @@ CLI::Option* add_dht_option(CLI::App& command, TorrentArguments& arguments) {
 /// Returns the options that only a peer on this machine has.
 std::vector<CLI::Option*> add_peer_options(CLI::App& command, TorrentArguments& arguments) {
   add_size_option(command, "--upload-limit", arguments.upload_rate,
-                  "Bytes a second that each peer of ours sends, as 2M");
+                  "Bytes a second that each peer of ours sends, as 2M; 0 lifts the limit");
   return {
       command.add_option("--listen", arguments.listen,
                          "For local files: where peers connect (127.0.0.1:0; 0.0.0.0:0 for a get from other machines)"),

@@ -139,7 +139,7 @@ class LocalPeer {
 
   /// `completed` is called once, when the torrent seeds.
   Status run(swarms::TorrentOptions options, bool seeds, const std::function<Status(swarms::Torrent&)>& completed) {
-    options.upload_rate = arguments_.upload_rate;
+    options.upload_rate = arguments_.upload_rate.value_or(0);
     swarms::Torrent& torrent = session_->add(std::move(options));
     FetchReport report(bar_, core_.executor().now());
     TaskGroup showing(core_.executor());
@@ -254,7 +254,7 @@ Status get_local_torrent(const TorrentArguments& arguments, swarms::Magnet link,
                    .metainfo = std::move(metainfo),
                    .store = std::make_shared<LocalStore>(folder),
                    .only = arguments.only,
-                   .download_rate = arguments.download_rate,
+                   .download_rate = arguments.download_rate.value_or(0),
                    .keeps_borders = arguments.keep_seeding,
                    .repairs = arguments.repair},
                   arguments.keep_seeding, [&](swarms::Torrent& torrent) {

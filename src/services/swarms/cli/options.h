@@ -13,7 +13,7 @@ struct TorrentArguments {
   std::string output, into, folder, member, listen, dht_bootstrap, user;
   swarms::MakeOptions make;
   std::vector<std::string> only, peers;
-  uint64_t upload_rate = 0, download_rate = 0;
+  std::optional<uint64_t> upload_rate, download_rate;  // none: a torrent of the cluster keeps its limit
   bool json = false, local = false, no_tracker = false, keep_seeding = false, detach = false, repair = false;
   uint32_t timeout_seconds = 0;  // 0: none
 

@@ -151,6 +151,16 @@ Task<Status> SwarmRoutes::change(CatalogCommand command) {
   co_return co_await torrents_.catch_up(deadline());
 }
 
+/// A torrent that is added again keeps the limits that the order does not name.
+Task<Status> SwarmRoutes::set_rate_limits(const Order& order, CatalogEntry& entry) {
+  CO_TRY_STATUS(co_await catalog_.refresh(deadline()));
+  const auto found = catalog_.view().torrents.find(entry.id);
+  const bool is_known = found != catalog_.view().torrents.end();
+  entry.upload_rate = order.number("upload_rate", is_known ? found->second.upload_rate : 0);
+  entry.download_rate = order.number("download_rate", is_known ? found->second.download_rate : 0);
+  co_return Status();
+}
+
 Task<Status> SwarmRoutes::add_torrent(command::AddTorrent add) {
   const std::string hash = to_hex(add.id);
   const Status added = co_await change(std::move(add));
@@ -262,8 +272,8 @@ SwarmRoutes::Answer SwarmRoutes::make_and_seed(Order order, MakeOptions options,
     CatalogEntry entry{.id = made.metainfo.link.id(),
                        .owner = order.user(),
                        .folder = folder == "/" && !made.subfolder.empty() ? made.subfolder : folder + made.subfolder,
-                       .upload_rate = order.number("upload_rate"),
                        .complete = true};
+    CO_TRY_STATUS(co_await set_rate_limits(order, entry));
     catalog_.set_link(entry, made.metainfo.link);
     CO_TRY_STATUS(parse_magnet(entry.link));
     const StoredTorrent stored{.metainfo = made.metainfo.encode(), .stamps = std::move(made.stamps)};
@@ -318,11 +328,7 @@ Task<Status> SwarmRoutes::keep_known(CatalogEntry& entry, StoredTorrent& stored)
 
 SwarmRoutes::Answer SwarmRoutes::get(Order order) {
   CO_TRY_STATUS(order.may_add());
-  CatalogEntry entry{.owner = order.user(),
-                     .only = order.texts("only"),
-                     .upload_rate = order.number("upload_rate"),
-                     .download_rate = order.number("download_rate"),
-                     .repairs = order.flag("repair")};
+  CatalogEntry entry{.owner = order.user(), .only = order.texts("only"), .repairs = order.flag("repair")};
   if (entry.repairs && !catalog_.has_fetches_level())
     co_return fail(ErrorCode::unsupported, "the cluster repairs files when all its nodes run this version");
   CO_TRY(entry.folder, cluster_path(order.text("into")));
@@ -338,6 +344,7 @@ SwarmRoutes::Answer SwarmRoutes::get(Order order) {
       co_return fail(ErrorCode::invalid_argument, "the metainfo is not that of the magnet link");
   }
   entry.id = link.id();
+  CO_TRY_STATUS(co_await set_rate_limits(order, entry));
   catalog_.set_link(entry, link);
   CO_TRY_STATUS(parse_magnet(entry.link));
   CO_TRY_STATUS(check_peer_port(catalog_));

@@ -41,6 +41,7 @@ class SwarmRoutes {
   Task<Result<CatalogEntry>> find(const Order& order, Permission permission);
   /// Ends when the nodes that answer have followed the change.
   Task<Status> change(CatalogCommand command);
+  Task<Status> set_rate_limits(const Order& order, CatalogEntry& entry);
   Task<Status> add_torrent(command::AddTorrent add);
   Instant deadline() const;
 
