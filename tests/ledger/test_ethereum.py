@@ -170,6 +170,25 @@ def test_a_snapshot_whose_blocks_were_replaced_is_refused(cluster):
     assert ask(cluster, 0, "eth_getBlockByNumber", "latest", False)["hash"] == block
 
 
+def test_the_time_jumps_while_timestamps_have_an_interval(cluster):
+    def mined_at():
+        ask(cluster, 0, "evm_mine")
+        return int(ask(cluster, 1, "eth_getBlockByNumber", "latest", False)["timestamp"], 16)
+
+    snapshot = ask(cluster, 0, "evm_snapshot")
+    ask(cluster, 0, "anvil_setBlockTimestampInterval", 12)
+    try:
+        first = mined_at()
+        for seconds in 3000, 600:
+            ask(cluster, 2, "evm_increaseTime", seconds)
+        assert [mined_at() - first, mined_at() - first] == [3612, 3624]
+        ask(cluster, 2, "evm_setTime", first + 9000)
+        assert [mined_at() - first, mined_at() - first] == [9000, 9012]
+    finally:
+        ask(cluster, 0, "anvil_removeBlockTimestampInterval")
+        ask(cluster, 0, "evm_revert", snapshot)
+
+
 def test_a_revert_brings_the_pool_back(cluster):
     ask(cluster, 0, "evm_setAutomine", False)
     waiting = emit(cluster, 0)

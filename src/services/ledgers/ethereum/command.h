@@ -16,6 +16,8 @@ inline constexpr FeatureLevel whole_snapshots_feature_level = 18;
 /// A command's `level`. With it, automatic mining takes all waiting transactions whose turn has come, and a filter is
 /// evicted only if filters_max are installed.
 inline constexpr FeatureLevel stamped_commands_feature_level = 18;
+/// Configure's `time` and `later_by_s` move the next block also while an interval of timestamps is set.
+inline constexpr FeatureLevel interval_jumps_feature_level = 19;
 
 /// As clients write a transaction that they do not sign: missing fields are filled in.
 struct TransactionRequest {

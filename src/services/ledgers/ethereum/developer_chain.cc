@@ -36,6 +36,7 @@ Result<Attempt> DeveloperChain::apply(BytesView bytes) {
   now_ms_ = command.now_ms;
   keeps_names_ = command.keeps_names;
   is_stamped_ = command.level.has_value();
+  jumps_in_intervals_ = command.level.value_or(0) >= interval_jumps_feature_level;
   genesis_ = command.genesis;
   genesis_file_ = command.genesis_file;
   if (reader_.empty()) {
@@ -384,6 +385,18 @@ Result<Bytes> DeveloperChain::run(const command::Load& load) {
   return outcome_of(true);
 }
 
+/// With an interval, blocks ignore the clock. So a change of the clock sets the next block's timestamp.
+Status DeveloperChain::jump_in_interval(const command::Configure& to) {
+  std::optional<uint64_t>& next = settings_.position.timestamp;
+  const uint64_t usual = latest_timestamp() + *settings_.timestamp_interval_s;
+  if (to.time) next = std::max(*to.time, usual);
+  if (to.later_by_s.value_or(0) <= 0) return {};
+  const auto later_by_s = static_cast<uint64_t>(*to.later_by_s);
+  if (next.value_or(usual) > INT64_MAX - later_by_s) return refuse("the timestamp would have more than 63 bits");
+  next = next.value_or(usual) + later_by_s;
+  return {};
+}
+
 Result<Bytes> DeveloperChain::run(const command::Configure& to) {
   const uint64_t latest = latest_timestamp();
   const bool may_share = settings_.rules && to.next_timestamp == latest;
@@ -404,6 +417,7 @@ Result<Bytes> DeveloperChain::run(const command::Configure& to) {
   set(position.gas_limit, to.gas_limit);
   if (to.time) position.clock_offset_s = static_cast<int64_t>(*to.time - now_s());
   position.clock_offset_s += to.later_by_s.value_or(0);
+  if (jumps_in_intervals_ && settings_.timestamp_interval_s) TRY_STATUS(jump_in_interval(to));
   if (to.stop_impersonating) std::erase(settings_.impersonated, *to.stop_impersonating);
   if (to.impersonate && std::ranges::find(settings_.impersonated, *to.impersonate) == settings_.impersonated.end()) {
     if (settings_.impersonated.size() >= impersonated_max) return refuse("too many accounts are impersonated");

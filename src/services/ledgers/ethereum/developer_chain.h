@@ -56,6 +56,7 @@ class DeveloperChain {
   Result<Bytes> run(const command::DropAll& drop);
   Result<Bytes> run(const command::RollBack& roll_back);
   Result<Bytes> run(const command::SetTimestampInterval& interval);
+  Status jump_in_interval(const command::Configure& to);
   Result<Bytes> run(const command::TakeWholeSnapshot& take);
   Result<Bytes> run(const command::RevertWhole& revert);
 
@@ -99,6 +100,7 @@ class DeveloperChain {
   uint64_t now_ms_ = 0;                      // of the command
   bool keeps_names_ = false;                 // as it says
   bool is_stamped_ = false;                  // whether it has a level
+  bool jumps_in_intervals_ = false;          // whether that is interval_jumps_feature_level or more
   std::optional<Genesis> genesis_;           // likewise
   std::optional<GenesisFile> genesis_file_;  // likewise
 };
