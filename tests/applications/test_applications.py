@@ -1,7 +1,9 @@
 """The command, the tours of the documentation, the modules, and the limits."""
 
 import concurrent.futures
+import http.client
 import http.server
+import json
 import socket
 import subprocess
 import threading
@@ -240,6 +242,35 @@ def test_any_host_and_method_arrive_and_the_application_decides_cors(cluster):
                 for method in ("GET", "OPTIONS", "POST", "PATCH")]
     assert statuses == [200, 200, 403, 403]
     assert call(cluster, "open", "ask", f"http://127.0.0.1:{PORT + 5}/") == f"PATCH 127.0.0.1:{PORT + 5}"
+
+
+def test_all_values_of_repeated_parameters_and_headers_arrive(cluster):
+    class Cookies(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            self.send_response(200)
+            self.send_header("Set-Cookie", "a=1")
+            self.send_header("set-cookie", "b=2")
+            self.end_headers()
+
+    deploy(cluster, "repeats", """return {http = function(request)
+        if not request.query.url then return json.encode(request) end
+        local response = http.request{url = request.query.url}
+        response.body = table.concat(response.header_values["set-cookie"], " ")
+        return response end}""", "--port", PORT + 12)
+    connection = http.client.HTTPConnection("127.0.0.2", PORT + 12, timeout=30)
+    connection.putrequest("GET", "/?topping=olives&Size=2&topping=capers")
+    connection.putheader("X-Hop", "first")
+    connection.putheader("x-hop", "second")
+    connection.endheaders()
+    request = json.load(connection.getresponse())
+    connection.close()
+    assert (request["query"], request["headers"]["x-hop"]) == ({"topping": "olives", "Size": "2"}, "first")
+    assert request["query_values"] == {"topping": ["olives", "capers"], "Size": ["2"]}
+    assert request["header_values"]["x-hop"] == ["first", "second"]
+    with http.server.HTTPServer(("127.0.0.1", 0), Cookies) as server:
+        threading.Thread(target=server.handle_request, daemon=True).start()
+        passed_on = requests.get(f"http://127.0.0.1:{PORT + 12}/", {"url": f"http://127.0.0.1:{server.server_port}/"}, timeout=30)
+    assert passed_on.text == "a=1 b=2"
 
 
 def test_concurrent_requests_get_distinct_ids(cluster):

@@ -28,6 +28,19 @@ Term headers_term(const HttpHeaders& headers) {
   return Term::map(std::move(entries));
 }
 
+Term values_by_name(const std::vector<std::pair<std::string, std::string>>& pairs) {
+  std::map<std::string, std::vector<Term>> lists;
+  for (const auto& [name, value] : pairs) lists[name].push_back(Term::binary(value));
+  std::vector<std::pair<Term, Term>> entries;
+  for (auto& [name, values] : lists) entries.emplace_back(Term::binary(name), Term::list(std::move(values)));
+  return Term::map(std::move(entries));
+}
+
+Term header_values_term(HttpHeaders headers) {
+  for (auto& [name, value] : headers) name = folded(name);
+  return values_by_name(headers);
+}
+
 Result<HttpHeaders> headers_from(const Term& map) {
   HttpHeaders headers;
   for (size_t i = 0; i < map.items().size(); i += 2) {
@@ -239,6 +252,7 @@ Task<Result<Term>> request_outside(const ServiceContext& context, const Term& re
   CO_TRY(HttpResponse response, co_await http_call(*network, std::move(call)));
   co_return named({{"status", Term::integer(response.status)},
                    {"headers", headers_term(response.headers)},
+                   {"header_values", header_values_term(response.headers)},
                    {"body", Term::binary(std::move(response.body))}});
 }
 

@@ -14,6 +14,10 @@ Task<Result<Term>> perform_effect(const ServiceContext& context, std::string use
 
 /// A map with lower-case names. Of repeated headers the first is kept.
 Term headers_term(const HttpHeaders& headers);
+/// A map from each name to the list of its values, in their order.
+Term values_by_name(const std::vector<std::pair<std::string, std::string>>& pairs);
+/// The same with lower-case names.
+Term header_values_term(HttpHeaders headers);
 /// Errors: invalid_argument, also for headers that frame the message.
 Result<HttpHeaders> headers_from(const Term& map);
 /// A map whose keys are these binaries.

@@ -34,7 +34,9 @@ Term request_term(HttpRequest request) {
                 {"path", Term::binary(request.path)},
                 {"segments", Term::list(std::move(segments))},
                 {"query", Term::map(std::move(query))},
+                {"query_values", values_by_name(request.query)},
                 {"headers", headers_term(request.headers)},
+                {"header_values", header_values_term(request.headers)},
                 {"body", Term::binary(std::move(request.body))}});
 }
 

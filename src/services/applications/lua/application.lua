@@ -128,8 +128,12 @@ end
 http = {}
 function http.request(request)
   sys.check_options(request, {url = "string", method = "string", headers = "table", body = "string"}, "a request")
-  return perform("http.request", request.method or (request.body and "POST" or "GET"), text(request.url, "a url"),
+  local response = perform("http.request", request.method or (request.body and "POST" or "GET"), text(request.url, "a url"),
     request.headers or {}, request.body or "")
+  -- The member is inherited, so that a handler can return this table as its own response.
+  local inherited = {header_values = response.header_values}
+  response.header_values = nil
+  return sys.set_metatable(response, {__index = inherited})
 end
 
 json = {encode = sys.to_json}
