@@ -311,7 +311,8 @@ class SpecParser {
     } else if (option == "-uploaded") {
       return take_upload(value);
     } else if (option == "-numReduceTasks") {
-      return read_number(option, value, 0, reduces_max, spec_.reduces.emplace());
+      TRY_STATUS(read_number(option, value, 0, reduces_max, spec_.reduces.emplace()));
+      reduces_by_option_ = spec_.reduces;
     } else if (option == "-cmdenv") {
       if (!value.contains('=')) return wrong_option("-cmdenv needs NAME=value");
       spec_.environment.emplace_back(value);
@@ -380,12 +381,13 @@ class SpecParser {
   Status take_command(Text option, Text value) {
     const Text name = class_name(value);
     Command& command = option == "-mapper" ? spec_.mapper : option == "-reducer" ? spec_.reducer : spec_.combiner;
-    if (name == (option == "-mapper" ? "IdentityMapper" : "IdentityReducer")) return {};
-    if (option == "-reducer" && (name == "aggregate" || name == "NONE")) {
-      spec_.aggregate = name == "aggregate";
-      if (name == "NONE") spec_.reduces = 0;
-      return {};
+    command.clear();  // of a repeated option the last one counts
+    if (option == "-reducer") {
+      spec_.aggregate = folded(name) == "aggregate";
+      has_no_reducer_ = name == "NONE";
+      if (spec_.aggregate || has_no_reducer_) return {};
     }
+    if (name == (option == "-mapper" ? "IdentityMapper" : "IdentityReducer")) return {};
     if (name != value) return fail(ErrorCode::unsupported, "{} {}: Java classes do not run here", option, value);
     TRY(command, split_words(value));
     if (command.empty()) return wrong_option("{} is empty", option);
@@ -600,6 +602,16 @@ class SpecParser {
       if (input.kind == Place::Kind::topic && !input.columns.empty()) spec_.new_option = "a topic's columns";
   }
 
+  /// As in Hadoop, whatever their order: NONE overrides -numReduceTasks, which overrides the property.
+  void complete_reduces() {
+    // The stored totals of a built-in job depend on its number of reduce tasks, which is the last one given.
+    if (spec_.builtin != Builtin::none) return;
+    if (reduces_by_option_) spec_.reduces = reduces_by_option_;
+    if (has_no_reducer_) spec_.reduces = 0;
+    // In Hadoop, aggregate's own combiner replaces the user's.
+    if (spec_.aggregate) spec_.combiner.clear();
+  }
+
   Status complete() {
     if (spec_.inputs.empty()) return wrong_option("-input is missing");
     if (!given_.contains("-output")) return wrong_option("-output is missing");
@@ -610,6 +622,7 @@ class SpecParser {
     if (spec_.compress && spec_.output.kind != Place::Kind::files) return wrong_option("only files are compressed");
     if (spec_.skip_bad_rows && spec_.output.kind != Place::Kind::table)
       return wrong_option("-skip-bad-rows needs a table as output");
+    complete_reduces();
     TRY_STATUS(check_builtin_options());
     find_new_option();
     // Hadoop ignores these options without their class, which is a mistake that is hard to find.
@@ -633,6 +646,8 @@ class SpecParser {
   Text user_;
   Spec spec_;
   std::set<Text> given_;
+  std::optional<uint32_t> reduces_by_option_;
+  bool has_no_reducer_ = false;
 };
 
 /// Removes the pattern's first element, and says whether it matches the character.
