@@ -6,7 +6,7 @@ import pytest
 import requests
 
 from cluster import OTHER_PORT_OFFSET, SMALL_DISK_MB, Cluster, nodes_agree, wait_until
-from hdfs_connection import HdfsConnection, LogWriter
+from hdfs_connection import HdfsConnection, LogWriter, message
 
 PACKETS = 100
 
@@ -24,6 +24,17 @@ def is_under_construction(node, path):
 def recover(node, path):
     HdfsConnection(node["address"], node["hdfs"]).recover_lease(path)
     return webhdfs(node, path, "OPEN").content
+
+
+def test_recovery_of_what_is_no_file_fails_with_the_words_of_hdfs(cluster):
+    connection = HdfsConnection(cluster.nodes[0]["address"], cluster.nodes[0]["hdfs"])
+    connection.call("mkdirs", (1, "/folder"), (2, message((1, 0o755))), (3, 1))
+    for path, words in ("/missing", "File does not exist"), ("/no/folder", "File does not exist"), \
+            ("/folder", "Path is not a file"):
+        expected = "java.io.FileNotFoundException", f"{words}: {path}"
+        assert connection.refusal("recoverLease", (1, path), (2, "client")) == expected
+        assert connection.refusal("isFileClosed", (1, path)) == expected
+        assert connection.refusal("truncate", (1, path), (2, 0), (3, "client")) == expected
 
 
 def test_readers_and_recovery_see_every_flush(cluster):

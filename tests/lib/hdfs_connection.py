@@ -117,6 +117,14 @@ class HdfsConnection:
         assert fields_of(header)[2] == 0, header
         return fields_of(take_sized(left)[0])
 
+    def refusal(self, method: str, *fields: tuple[int, int | bytes | str]) -> tuple[str, str]:
+        """The Java class and the message of the exception. The call must fail."""
+        self.call_id += 1
+        answer = self.ask(self.call_id, message((1, method), (2, PROTOCOL), (3, 1)), message(*fields))
+        header = fields_of(take_sized(answer)[0])
+        assert header[2] != 0, header
+        return header[4].decode(), header[5].decode()
+
     def recover_lease(self, path: str) -> None:
         assert self.call("recoverLease", (1, path), (2, "DFSClient_recovering"))[1] == 1
 

@@ -502,7 +502,8 @@ NameCalls::Answer<RenewLease> NameCalls::serve(const Caller& caller, const Renew
 }
 
 NameCalls::Answer<Truncate> NameCalls::serve(const Caller& caller, const Truncate& call) {
-  CO_TRY_STATUS(co_await files_.truncate(caller.user, call.request.path(), call.request.bytes()));
+  const Status truncated = co_await files_.truncate(caller.user, call.request.path(), call.request.bytes());
+  if (!truncated) co_return fail(file_error(truncated.error(), call.request.path()));
   co_return result_of(true);
 }
 
@@ -510,14 +511,16 @@ NameCalls::Answer<Truncate> NameCalls::serve(const Caller& caller, const Truncat
 NameCalls::Answer<RecoverLease> NameCalls::serve(const Caller& caller, const RecoverLease& call) {
   const Status ended = co_await files_.end_lease(caller.user, call.request.path());
   if (ended) co_return result_of(true);
-  if (ended.error().code != ErrorCode::unsupported) co_return fail(ended.error());
-  CO_TRY(const bool written, co_await files_.is_written(caller.user, call.request.path()));
-  co_return result_of(!written);  // clients ask again until the lease has ended by itself
+  if (ended.error().code != ErrorCode::unsupported) co_return fail(file_error(ended.error(), call.request.path()));
+  const Result<bool> written = co_await files_.is_written(caller.user, call.request.path());
+  if (!written) co_return fail(file_error(written.error(), call.request.path()));
+  co_return result_of(!*written);  // clients ask again until the lease has ended by itself
 }
 
 NameCalls::Answer<IsFileClosed> NameCalls::serve(const Caller& caller, const IsFileClosed& call) {
-  CO_TRY(const bool written, co_await files_.is_written(caller.user, call.request.path()));
-  co_return result_of(!written);
+  const Result<bool> written = co_await files_.is_written(caller.user, call.request.path());
+  if (!written) co_return fail(file_error(written.error(), call.request.path()));
+  co_return result_of(!*written);
 }
 
 NameCalls::Answer<ListOpenFiles> NameCalls::serve(const Caller& caller, const ListOpenFiles& call) {

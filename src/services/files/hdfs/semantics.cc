@@ -102,13 +102,16 @@ std::unexpected<RemoteException> no_acls() {
       RemoteException(std::string(java::acl), "The ACL operation has been rejected: this file system has no ACLs"));
 }
 
+Error file_error(Error error, std::string_view path) {
+  if (error.code == ErrorCode::not_found) return {ErrorCode::not_found, fmt::format("File does not exist: {}", path)};
+  if (Names::is_directory(error)) return {ErrorCode::not_found, fmt::format("Path is not a file: {}", path)};
+  return error;
+}
+
 Task<Result<std::unique_ptr<FileReader>>> open_to_read(Files& files, FileUser user, std::string path,
                                                        Files::Range part) {
   auto reader = co_await files.open(std::move(user), path, part);
-  if (reader) co_return reader;
-  if (reader.error().code == ErrorCode::not_found)
-    co_return fail(ErrorCode::not_found, "File does not exist: {}", path);
-  if (Names::is_directory(reader.error())) co_return fail(ErrorCode::not_found, "Path is not a file: {}", path);
+  if (!reader) co_return fail(file_error(reader.error(), path));
   co_return reader;
 }
 

@@ -32,7 +32,9 @@ std::unexpected<RemoteException> no_acls();
 /// False where nothing was done, for what is no error to these clients.
 using Done = std::expected<bool, RemoteException>;
 
-/// Files::open with the words of HDFS for a missing file and for a directory, which programs match.
+/// For a call that needs a file. It has the words of HDFS for a missing file and for a directory, which programs match.
+Error file_error(Error error, std::string_view path);
+/// Files::open with file_error().
 Task<Result<std::unique_ptr<FileReader>>> open_to_read(Files& files, FileUser user, std::string path,
                                                        Files::Range part = {0, 0});
 /// Files::space with the replicas of small files, which lie with their names. No total of these is stored, so they are
