@@ -9,7 +9,7 @@ import requests
 
 from aws import code_of
 from cluster import OTHER_PORT_OFFSET, Cluster, wait_until
-from s3 import MIB, Endpoint, content, fs, guarded_cluster
+from s3 import MIB, PASSWORD, Endpoint, content, fs, guarded_cluster
 
 
 @pytest.fixture(scope="module")
@@ -136,3 +136,26 @@ def test_aws_and_rclone_copy_folders(request, tmp_path, is_guarded):
     rclone("check", folder, tmp_path / "back")
     rclone("purge", "s3:tools")
     assert code_of(endpoint.boto().list_objects, Bucket="tools") == "NoSuchBucket"
+
+
+def test_the_expected_owner_of_a_bucket_is_checked(guarded, ada):
+    s3 = ada.boto()
+    s3.create_bucket(Bucket="owned")
+    for owner in "ada", "111122223333":
+        s3.put_object(Bucket="owned", Key="k", Body=b"first", ExpectedBucketOwner=owner)
+    assert code_of(s3.put_object, Bucket="owned", Key="k", Body=b"second", ExpectedBucketOwner="bob") == "AccessDenied"
+    assert content(s3, "owned", "k") == b"first"
+    copy = {"Bucket": "owned", "Key": "copy", "CopySource": "owned/k"}
+    assert code_of(s3.copy_object, **copy, ExpectedSourceBucketOwner="bob") == "AccessDenied"
+    s3.copy_object(**copy, ExpectedSourceBucketOwner="ada")
+
+
+def test_webhdfs_does_not_give_a_proxied_user_the_rights_of_the_proxy(guarded, web):
+    def listing(proxied):
+        return web.get(f"https://{node['address']}:{node['webhdfs']}/webhdfs/v1/", params={"op": "LISTSTATUS", "doas": proxied},
+                       auth=("admin", PASSWORD), timeout=30)
+
+    node = guarded.nodes[0]
+    assert listing("admin").status_code == 200
+    refused = listing("bob")
+    assert refused.status_code == 403 and "admin is not allowed to impersonate bob" in refused.text

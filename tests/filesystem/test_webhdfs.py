@@ -302,6 +302,7 @@ def test_removed_files_lie_in_the_trash(cluster, tmp_path):
     assert "--skip-trash" in asterism_fs(cluster, "rm", "-r", "/user/ada", fails=True)
     assert "/tmp/d" in asterism_fs(cluster, "rm", "/tmp/d", fails=True)
     asterism_fs(cluster, "put", tmp_path / "f", "/tmp/f")
+    curl("-X", "DELETE", url(cluster, 0, "/tmp/f", op="DELETE", user_name="ada", skiptrash="false"), status=400)
     assert asterism_fs(cluster, "rm", "--skip-trash", "/tmp/f") == ""
     assert asterism_fs(cluster, "rm", "-r", ".Trash") == ""
     assert ".Trash" in asterism_fs(cluster, "ls", ".Trash", fails=True)

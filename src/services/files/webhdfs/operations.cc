@@ -305,6 +305,11 @@ Task<Outcome> rename(const Environment& in, const Call& call) {
 Task<Outcome> remove(const Environment& in, const Call& call) {
   CO_TRY(const bool recursive, call.flag("recursive", false));
   CO_TRY(const bool keep, call.flag("keep", false));
+  CO_TRY(const bool skips_trash, call.flag("skiptrash", true));
+  if (!skips_trash && in.files.trash_kept().count() > 0)
+    co_return std::unexpected(
+        invalid_parameter("skiptrash", "DELETE does not use the trash: RENAME the path into that of GETTRASHROOT")
+            .error());
   if (keep) {
     CO_TRY_STATUS(co_await in.files.remove(call.user, call.path, false, true));
     co_return boolean_response(true);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <boost/json/serialize.hpp>
 
+#include "engine/base/utf8.h"
 #include "front/access/over_limit.h"
 #include "services/files/hdfs/semantics.h"
 
@@ -141,6 +142,11 @@ Task<std::optional<HttpResponse>> Server::identify(const HttpRequest& request, C
     sender = std::move(*guarded);
   }
   if (!sender) co_return std::nullopt;
+  // The call would run with the rights of the proxy, which are not those of its user.
+  if (const std::string& proxied = call.text("doas"); !proxied.empty() && proxied != sender->role())
+    co_return error_response(
+        {std::string(hdfs::java::access_control),
+         fmt::format("User: {} is not allowed to impersonate {}", sender->role(), to_utf8(proxied))});
   if (!limits_.take(sender->role(), context_.executor.now())) {
     // A client that starts again after a 429 could spend the whole limit on redirects.
     if (!is_redirected(call)) co_return over_limit_response(sender->role());
