@@ -117,6 +117,12 @@ def own_status(node):
     return None
 
 
+def metric_sum(node, name):
+    """Of the node's metrics whose name and labels begin so."""
+    with urllib.request.urlopen(f"http://{node['address']}:{node['http']}/metrics", timeout=30) as page:
+        return sum(float(line.split()[-1]) for line in page.read().decode().splitlines() if line.startswith(name))
+
+
 def nodes_agree(cluster):
     """Whether all running nodes have applied the same metadata, and each finds the killed members down and the others
     up. Nodes learn these things one by one, and `asterism status` or a client shows what only one of them knows. Needs
