@@ -12,7 +12,7 @@ import requests
 
 import shop
 from aws import code_of
-from cluster import OTHER_PORT_OFFSET, Cluster, command, wait_until
+from cluster import OTHER_PORT_OFFSET, Cluster, command, metric_sum, wait_until
 from hdfs_clients import hdfs_cli
 from s3 import MIB, Endpoint, content, fs, keys
 
@@ -179,7 +179,7 @@ def test_what_is_absent_is_refused(nodes, bucket):
 
 
 @long
-def test_a_lifecycle_rule_expires_objects(nodes, bucket):
+def test_a_lifecycle_rule_expires_objects(cluster, nodes, bucket):
     for key in "old/a", "old/b/c", "young/a", "other":
         nodes[0].put_object(Bucket=bucket, Key=key)
     nodes[1].put_bucket_lifecycle_configuration(Bucket=bucket, LifecycleConfiguration={"Rules": [
@@ -187,6 +187,9 @@ def test_a_lifecycle_rule_expires_objects(nodes, bucket):
         {"Status": "Disabled", "Filter": {"Prefix": "other"}, "Expiration": {"Date": "2020-01-01"}},
         {"Status": "Enabled", "Filter": {"Prefix": "old/"}, "Expiration": {"Date": "2020-01-01"}}]})
     wait_until(lambda: keys(nodes[2], bucket) == ["other", "young/a"], 60, "the expiry", every=0.5)
+    wait_until(lambda: sum(metric_sum(node, 'asterism_s3_discarded_total{reason="expired_object"')
+                           for node in cluster.nodes) >= 2, 10, "the count")
+    assert any(f"a lifecycle rule of bucket {bucket} has removed" in cluster.log(node) for node in range(3))
 
 
 @long

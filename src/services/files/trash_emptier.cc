@@ -28,6 +28,11 @@ bool is_checkpoint(const std::string& name) {
 
 }  // namespace
 
+void TrashEmptier::report(MetricsPage& page) const {
+  page.counter("asterism_files_trash_checkpoints_removed_total",
+               "Checkpoints that this node has removed from users' trash.", removed_checkpoints_.total());
+}
+
 Task<void> TrashEmptier::tend() {
   if (trash_time(context_.settings) == 0min || !context_.clock.is_trusted()) co_return;
   const int64_t period =
@@ -62,7 +67,11 @@ Task<void> TrashEmptier::tend(std::string trash) {
     NamesClient::Step step;
     step.set_path(trash + "/" + checkpoint.name());
     step.mutable_remove()->set_recursive(true);
-    (void)co_await names_.take(administrator, std::move(step));
+    if (!co_await names_.take(administrator, std::move(step))) continue;
+    removed_checkpoints_.add(1, context_.log, context_.executor.now(), [&] {
+      return fmt::format("{:?} was removed: it had been in the trash for trash_minutes",
+                         trash + "/" + checkpoint.name());
+    });
   }
   // Where there is none, nothing happens.
   NamesClient::Step step;

@@ -2,6 +2,7 @@
 // checkpoint, named by its time, which is removed when it is old.
 #pragma once
 
+#include "front/service/discard_counter.h"
 #include "services/files/names_client.h"
 
 namespace asterism {
@@ -17,6 +18,7 @@ class TrashEmptier {
 
   /// Does what is due, for all users. For the node that leads the names, which calls it all the time.
   Task<void> tend();
+  void report(MetricsPage& page) const;
 
  private:
   Task<void> tend(std::string trash);
@@ -24,6 +26,7 @@ class TrashEmptier {
   ServiceContext& context_;
   NamesClient& names_;
   std::optional<int64_t> period_;  // in which it looked last
+  DiscardCounter removed_checkpoints_;
 };
 
 }  // namespace asterism

@@ -43,6 +43,8 @@ class Upkeep {
   /// As the leader of the names says; done where it does not answer.
   Task<Spread> ask_spread();
 
+  void report(MetricsPage& page) const { trash_.report(page); }
+
  private:
   using Step = files::proto::Step;
 

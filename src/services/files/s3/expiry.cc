@@ -14,6 +14,13 @@ const NamesMachine* Expiry::led() const {
   return context_.member.cluster.level() >= objects_feature_level ? store_.files().names().led() : nullptr;
 }
 
+void Expiry::report(MetricsPage& page) const {
+  const char* help = "Objects and multipart uploads that this node has removed by itself, by reason.";
+  page.counter("asterism_s3_discarded_total", help, abandoned_uploads_.total(), {{"reason", "abandoned_upload"}});
+  page.counter("asterism_s3_discarded_total", help, expired_uploads_.total(), {{"reason", "expired_upload"}});
+  page.counter("asterism_s3_discarded_total", help, expired_objects_.total(), {{"reason", "expired_object"}});
+}
+
 // What fails is tried again at the next look.
 
 Task<void> Expiry::tend_uploads() {
@@ -43,6 +50,11 @@ Task<Done> Expiry::abort_abandoned() {
       bucket.entry.id = upload.bucket();
       const auto aborted = co_await store_.take(administrator, bucket, upload.key(), std::move(step));
       if (!aborted && aborted.error().status >= 500) co_return std::unexpected(aborted.error());
+      if (!aborted) continue;
+      abandoned_uploads_.add(1, context_.log, context_.executor.now(), [&] {
+        return fmt::format("the multipart upload of {:?} was aborted: it got no part for s3_upload_minutes",
+                           upload.key());
+      });
     }
     co_await yield_now();
   }
@@ -104,7 +116,10 @@ Task<Done> Expiry::expire_objects(const Bucket& bucket, const std::string& prefi
     ObjectStep step;
     step.set_remove(true);
     step.mutable_condition()->set_modified_before_us(before.us);
-    (void)co_await store_.take(owner, bucket, key, std::move(step));
+    if (!co_await store_.take(owner, bucket, key, std::move(step))) co_return;
+    expired_objects_.add(1, context_.log, context_.executor.now(), [&] {
+      return fmt::format("a lifecycle rule of bucket {} has removed the object {:?}", bucket.name, key);
+    });
   };
   ObjectQuestion query;
   query.mutable_list()->set_prefix(prefix);
@@ -134,7 +149,11 @@ Task<Done> Expiry::expire_uploads(const Bucket& bucket, const std::string& prefi
       ObjectStep step;
       step.set_upload(upload.id());
       step.mutable_abort();
-      (void)co_await store_.take(administrator, bucket, upload.key(), std::move(step));
+      if (!co_await store_.take(administrator, bucket, upload.key(), std::move(step))) continue;
+      expired_uploads_.add(1, context_.log, context_.executor.now(), [&] {
+        return fmt::format("a lifecycle rule of bucket {} has aborted the multipart upload of {:?}", bucket.name,
+                           upload.key());
+      });
     }
   }
   co_return Done();

@@ -3,6 +3,7 @@
 
 #include <set>
 
+#include "front/service/discard_counter.h"
 #include "services/files/s3/bucket_rules.h"
 #include "services/files/s3/store.h"
 
@@ -18,6 +19,7 @@ class Expiry {
 
   /// This node applies the bucket's lifecycle rules within `look_every`.
   void look_soon_at(std::string bucket) { due_.insert(std::move(bucket)); }
+  void report(MetricsPage& page) const;
 
  private:
   const NamesMachine* led() const;
@@ -33,6 +35,7 @@ class Expiry {
   ServiceContext& context_;
   Store& store_;
   std::set<std::string> due_;  // names of buckets
+  DiscardCounter abandoned_uploads_, expired_uploads_, expired_objects_;
   TaskGroup tasks_;
 };
 

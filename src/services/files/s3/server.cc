@@ -180,6 +180,7 @@ Task<Response> Server::answer_preflight(Call& call) {
 }
 
 void Server::report(MetricsPage& page) const {
+  expiry_.report(page);
   page.counter("asterism_s3_requests_total", "Requests of S3.", requests_);
   page.gauge("asterism_s3_connections", "Open connections on the port of S3.",
              http_ ? static_cast<double>(http_->connection_count()) : 0);

@@ -46,6 +46,7 @@ class FilesService final : public Service, public NodeData {
     hdfs_.report(page);
     webhdfs_.report(page);
     s3_.report(page);
+    upkeep_.report(page);
   }
   Task<Result<Holdings>> holdings(Instant) override { return count_files(files_); }
   Task<std::vector<std::string>> verify(Instant deadline) override {
