@@ -20,9 +20,14 @@ OTHER_NAMES = "policy|public_block|block_public|ignore_public|logging|torrent|ve
               "anon|_tag|cors|object_lock|post_object|tenant|owner|not_owned|raw_get_bucket_gone|raw_get_object_gone|" \
               "delete_key_bucket_gone"
 FILE_AND_DIRECTORY = "a key is a path, so a bucket cannot hold both foo/bar and foo/bar/xyzzy"
+MISSING_PART = "it wants Ceph's 400 InvalidPart for a part beyond the last, and gets AWS's 416 InvalidPartNumber"
 EXPECTED_FAILURES = {
     "test_bucket_list_delimiter_basic": FILE_AND_DIRECTORY,
     "test_bucket_listv2_delimiter_basic": FILE_AND_DIRECTORY,
+    "test_bucket_list_prefix_unreadable": "it wants Ceph's unencoded Prefix; AWS encodes it, and boto3 does not decode it",
+    "test_multipart_get_part": MISSING_PART,
+    "test_multipart_single_get_part": MISSING_PART,
+    "test_non_multipart_get_part": MISSING_PART,
     "test_100_continue": "it needs the ACL public-read-write, and nobody writes without a signature",
     "test_multipart_resend_first_finishes_last": "it completes an upload with part 1 named twice, which is refused",
     "test_object_read_unreadable": "it wants Ceph's 400 for a key that is valid UTF-8, and gets 404",

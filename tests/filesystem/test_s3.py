@@ -4,6 +4,7 @@ import base64
 import hashlib
 import json
 import os
+import re
 import socket
 import zlib
 
@@ -68,6 +69,45 @@ def test_keys_are_listed_by_their_bytes_and_impossible_ones_are_refused(nodes, b
     assert code_of(s3.put_object, Bucket=bucket, Key="n" * 256) == "KeyTooLongError"
     s3.delete_objects(Bucket=bucket, Delete={"Objects": [{"Key": name} for name in ("o/f", "p/q/r", "missing", "x//y")]})
     assert keys(s3, bucket, Delimiter="/") == ["o+", "o-/", "o/", "o1"]
+
+
+def test_every_listing_encodes_its_prefix(nodes, bucket, url):
+    nodes[0].put_object(Bucket=bucket, Key="c++/10%3A00/k")
+    for listing in "", "list-type=2", "versions", "uploads":
+        page = requests.get(f"{url}?{listing}", {"prefix": "c++/10%3A", "encoding-type": "url"}, timeout=30).text
+        assert "<Prefix>c%2B%2B/10%253A</Prefix>" in page, listing
+    assert "<Prefix>c++/</Prefix>" in requests.get(url, {"prefix": "c++/"}, timeout=30).text
+
+
+def test_a_plain_object_is_its_own_first_part(nodes, bucket, url):
+    stored = nodes[0].put_object(Bucket=bucket, Key="plain", Body=b"0123456789", ChecksumAlgorithm="CRC32")
+    nodes[0].put_object(Bucket=bucket, Key="empty")
+    for read in nodes[1].get_object, nodes[1].head_object:
+        found = read(Bucket=bucket, Key="plain", PartNumber=1, ChecksumMode="ENABLED")
+        assert (found["ResponseMetadata"]["HTTPStatusCode"], found["ContentLength"]) == (206, 10)
+        assert found["ResponseMetadata"]["HTTPHeaders"]["content-range"] == "bytes 0-9/10"
+        assert found["ChecksumCRC32"] == stored["ChecksumCRC32"] and "PartsCount" not in found
+    assert content(nodes[1], bucket, "empty", PartNumber=1) == b""
+    for number, status, code in (2, 416, "InvalidPartNumber"), (0, 400, "InvalidArgument"), (10_001, 400, "InvalidArgument"):
+        answer = requests.get(f"{url}/plain", {"partNumber": number}, timeout=30)
+        assert answer.status_code == status and f"<Code>{code}</Code>" in answer.text
+
+
+def test_buckets_are_listed_by_their_region(cluster, nodes, bucket):
+    def listed(region):
+        return requests.get(Endpoint(cluster).url, {"bucket-region": region}, timeout=30).text
+
+    nodes[0].create_bucket(Bucket="northern", CreateBucketConfiguration={"LocationConstraint": "eu-north-1"})
+    assert re.findall("<Name>(.*?)</Name>", listed("eu-north-1")) == ["northern"]
+    assert bucket in listed("us-east-1") and "northern" not in listed("us-east-1")
+    nodes[0].delete_bucket(Bucket="northern")
+
+
+def test_a_header_without_effect_is_logged_once(cluster, nodes, bucket):
+    for _ in range(2):
+        nodes[2].put_object(Bucket=bucket, Key="k", StorageClass="GLACIER", ExpectedBucketOwner="111122223333")
+    wait_until(lambda: "x-amz-storage-class has no effect" in cluster.log(2), 10, "the warning")
+    assert cluster.log(2).count("x-amz-expected-bucket-owner has no effect") == 1
 
 
 def test_a_put_that_fails_leaves_the_old_object(cluster, nodes, bucket, url):

@@ -272,6 +272,7 @@ Task<Checked<OpenObject>> open_copy_source(Call& call, std::optional<ByteRange> 
     co_return invalid_argument("Copy Source must mention the source bucket and key: sourcebucket/sourcekey");
   const std::string name = path.substr(0, slash), key = path.substr(slash + 1);
   CO_TRY(const Bucket bucket, co_await call.store.find_bucket(name));
+  CO_TRY_STATUS(call.check_expected_owner("x-amz-source-expected-bucket-owner", bucket));
   CO_TRY(OpenObject source, co_await open_object(call, bucket, key, true, range));
   if (test_conditions(call.request, "x-amz-copy-source-", source.etag, source.entry.modified) != Freshness::wanted)
     co_return precondition_failed();

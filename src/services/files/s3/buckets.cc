@@ -37,11 +37,15 @@ Task<Done> set_public(Call& call, bool is_public) {
   co_return Done();
 }
 
+std::string_view region_of(const Bucket& bucket) {
+  const BytesView region = attribute_of(bucket.attributes, object_attribute::region);
+  return region.empty() ? usual_region : region;
+}
+
 Task<Response> head_bucket(Call& call) {
   CO_TRY_STATUS(co_await call.store.files().check_access(call.user, call.bucket.path, names::passable));
-  const BytesView region = attribute_of(call.bucket.attributes, object_attribute::region);
   HttpResponse response = empty_response();
-  response.headers.emplace_back("x-amz-bucket-region", region.empty() ? usual_region : region);
+  response.headers.emplace_back("x-amz-bucket-region", region_of(call.bucket));
   co_return response;
 }
 
@@ -248,7 +252,7 @@ Task<Response> list_buckets(Call& call) {
   constexpr uint32_t buckets_max = 10'000;
   CO_TRY(const uint32_t max, call.request.count("max-buckets", buckets_max));
   if (max == 0) co_return invalid_argument("max-buckets is at least 1.");
-  const std::string_view prefix = call.request.parameter("prefix");
+  const std::string_view prefix = call.request.parameter("prefix"), region = call.request.parameter("bucket-region");
   std::string after(call.request.parameter("continuation-token")), last;
   XmlWriter xml("ListAllMyBucketsResult");
   add_owner(xml, "Owner", call.user.name);
@@ -262,9 +266,17 @@ Task<Response> list_buckets(Call& call) {
     more = page->more;
     for (const auto& [name, entry] : page->entries) {
       after = name;
-      if (!name.starts_with(prefix) || !is_listed_for(call.user, name, entry) || ++listed > max) continue;
+      if (!name.starts_with(prefix) || !is_listed_for(call.user, name, entry)) continue;
+      if (!region.empty()) {
+        const Checked<Bucket> bucket = co_await call.store.find_bucket(name);
+        if (!bucket && bucket.error().status != 404) co_return std::unexpected(bucket.error());
+        if (!bucket || region_of(*bucket) != region) continue;
+      }
+      if (++listed > max) break;
       // Reading leaves the time of access as it was at the creation.
-      xml.open("Bucket").text("Name", name).text("CreationDate", iso_time(entry.accessed, true)).close();
+      xml.open("Bucket").text("Name", name).text("CreationDate", iso_time(entry.accessed, true));
+      if (!region.empty()) xml.text("BucketRegion", region);
+      xml.close();
       last = name;
     }
   }

@@ -2,6 +2,7 @@
 
 #include "engine/base/utf8.h"
 #include "front/access/over_limit.h"
+#include "services/files/names_objects.h"
 #include "services/files/object_attributes.h"
 
 namespace asterism::s3 {
@@ -29,6 +30,22 @@ std::string Call::location_of(std::string_view object) const {
 Done Call::check_owner() const {
   if (user.administrator || (!user.name.empty() && user.name == bucket.entry.owner)) return {};
   return access_denied("Only the owner of the bucket and superusers may do this.");
+}
+
+bool is_account_number(std::string_view text) { return text.size() == 12 && parse_number(text); }
+
+Done Call::check_expected_owner(std::string_view header, const Bucket& of) const {
+  const std::string_view expected = request.header(header);
+  // Without logins, anybody can give any name.
+  if (!has_logins() || expected.empty() || is_account_number(expected) || expected == of.entry.owner) return {};
+  return access_denied(fmt::format("The bucket has another owner than {} names.", header));
+}
+
+Checked<uint32_t> part_number_of(const Request& request) {
+  const uint64_t number = parse_number(request.parameter("partNumber")).value_or(0);
+  if (number > 0 && number <= NamesObjects::parts_max) return static_cast<uint32_t>(number);
+  return invalid_argument(
+      fmt::format("Part number must be an integer between 1 and {}, inclusive", NamesObjects::parts_max));
 }
 
 Done Call::check_new_key(std::string_view key) {

@@ -37,6 +37,8 @@ struct Call {
   std::string location_of(std::string_view object) const;
   /// Whether the user may change the bucket's configuration.
   Done check_owner() const;
+  /// Whether the bucket belongs to the role that this header names, if the request has it.
+  Done check_expected_owner(std::string_view header, const Bucket& of) const;
   /// Whether a key can be stored.
   static Done check_new_key(std::string_view key);
   /// A step that stores an object, with the modes that the bucket and the canned ACL give it.
@@ -49,6 +51,10 @@ struct Call {
   AuditedAct audit(std::string_view what) const;
 };
 
+/// Twelve digits, as AWS has them. The cluster has no accounts.
+bool is_account_number(std::string_view text);
+/// Errors: InvalidArgument unless the parameter partNumber is one that an upload can have.
+Checked<uint32_t> part_number_of(const Request& request);
 /// Whether the canned ACL lets everybody read.
 Checked<bool> is_public_acl(std::string_view acl);
 /// With the rights of the bucket's owner.

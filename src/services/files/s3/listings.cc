@@ -39,12 +39,8 @@ class ListedPage {
     return is_encoded_ ? xml.text(element, percent_encode(key, "/")) : xml.text(element, key);
   }
 
-  /// `is_prefix_encoded`: clients of the first version do not decode it.
-  void add_parameters(std::string_view max_element, bool is_prefix_encoded = true) {
-    if (is_prefix_encoded)
-      add_key("Prefix", wanted.prefix());
-    else
-      xml.text("Prefix", wanted.prefix());
+  void add_parameters(std::string_view max_element) {
+    add_key("Prefix", wanted.prefix());
     if (!wanted.delimiter().empty()) add_key("Delimiter", wanted.delimiter());
     if (is_encoded_) xml.text("EncodingType", "url");
     xml.number(max_element, wanted.max()).flag("IsTruncated", is_truncated());
@@ -89,7 +85,7 @@ Task<Response> list_objects(Call& call) {
   CO_TRY_STATUS(page.prepare("max-keys", std::string(call.request.parameter("marker"))));
   CO_TRY_STATUS(co_await page.ask());
   page.xml.text("Name", call.bucket.name);
-  page.add_parameters("MaxKeys", false);
+  page.add_parameters("MaxKeys");
   page.add_key("Marker", page.wanted.after());
   if (page.is_truncated()) page.add_key("NextMarker", page.last_key());
   co_return co_await page.finish_with_objects("Contents", true);

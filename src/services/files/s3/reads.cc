@@ -15,10 +15,14 @@ struct Selection {
 };
 
 Checked<Selection> select_part(const Request& request, const OpenObject& object, const Digests& digests) {
-  const uint64_t number = parse_number(request.parameter("partNumber")).value_or(0);
-  if (number == 0 || number > std::max(digests.part_count, 1u))
-    return fault(400, "InvalidPart", "The requested partnumber is not satisfiable");
-  if (digests.part_count == 0) return Selection{.range = {.bytes = object.entry.bytes}};
+  TRY(const uint32_t number, part_number_of(request));
+  if (number > std::max(digests.part_count, 1u))
+    return fault(416, "InvalidPartNumber", "The requested partnumber is not satisfiable");
+  // An object that was not uploaded in parts is its own first part.
+  if (digests.part_count == 0)
+    return Selection{.range = {.bytes = object.entry.bytes},
+                     .is_partial = object.entry.bytes > 0,
+                     .part_checksum = digests.checksum};
   if (digests.parts.empty()) return not_implemented("Reading by parts of an object with so many sizes of parts");
   const Digests::Part& part = digests.parts[number - 1];
   Selection selection{.range = {.bytes = part.bytes}, .is_partial = part.bytes > 0, .part_checksum = part.checksum};
@@ -75,7 +79,7 @@ void describe_selection(const Request& request, const OpenObject& object, const 
   if (request.has("partNumber") && digests.part_count > 0)
     headers.emplace_back("x-amz-mp-parts-count", std::to_string(digests.part_count));
   if (request.header("x-amz-checksum-mode") != "ENABLED" || !digests.kind) return;
-  if (!selection.is_partial) add_checksum(headers, digests);
+  if (!selection.is_partial) return add_checksum(headers, digests);
   if (selection.part_checksum.empty()) return;
   headers.emplace_back(names_of(*digests.kind).header, to_base64(selection.part_checksum));
   headers.emplace_back("x-amz-checksum-type", digests.type_text());

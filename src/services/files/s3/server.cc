@@ -144,10 +144,29 @@ Task<Response> Server::respond_to(Call& call) {
     co_return std::unexpected(bucket.error());
   // A form has its signature in its body.
   if (call.has_logins() && operation->serve != post_object) CO_TRY_STATUS(admit(call, operation->reads));
+  if (bucket) CO_TRY_STATUS(call.check_expected_owner("x-amz-expected-bucket-owner", call.bucket));
   CO_TRY_STATUS(check_implemented(request.headers()));
+  warn_of_ignored_headers(call);
   if (request.has("versionId") && request.parameter("versionId") != "null")
     co_return invalid_argument("Invalid version id specified");
   co_return co_await operation->serve(call);
+}
+
+/// Once for each header while the node runs.
+void Server::warn_of_ignored_headers(const Call& call) {
+  const auto warn = [&](std::string_view header, std::string_view why) {
+    if (warned_of_.insert(header).second) context_.log.warning("S3's header {} has no effect: {}", header, why);
+  };
+  const Request& request = call.request;
+  for (const std::string_view header : {"x-amz-expected-bucket-owner", "x-amz-source-expected-bucket-owner"}) {
+    const std::string_view owner = request.header(header);
+    if (!owner.empty() && (!call.has_logins() || is_account_number(owner)))
+      warn(header, "it is checked only with logins, and only if it names a role");
+  }
+  if (const std::string_view wanted = request.header("x-amz-storage-class"); !wanted.empty() && wanted != "STANDARD")
+    warn("x-amz-storage-class", "every object is stored as STANDARD");
+  if (!request.header("x-amz-object-ownership").empty())
+    warn("x-amz-object-ownership", "objects belong to their bucket's owner, and ACLs stay enabled");
 }
 
 /// Without logins a page from elsewhere could sign with any key, so it needs a rule of CORS, and a host name that its

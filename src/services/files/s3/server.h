@@ -29,6 +29,7 @@ class Server {
   Task<Response> respond_to(Call& call);
   Task<Response> answer_preflight(Call& call);
   Done check_browser(Call& call) const;
+  void warn_of_ignored_headers(const Call& call);
 
   ServiceContext& context_;
   Store store_;
@@ -37,6 +38,7 @@ class Server {
   const std::string domain_{context_.settings.text(s3_domain)};
   bool is_on_ = false;
   uint64_t requests_ = 0;
+  std::set<std::string_view> warned_of_;  // names of headers, as literals
   std::unique_ptr<HttpServer> http_;
 };
 

@@ -86,10 +86,7 @@ Task<Checked<Received>> copy_part(Call& call, ByteSink sink, std::optional<Check
 }
 
 Task<Response> upload_part(Call& call) {
-  const uint64_t number = parse_number(call.request.parameter("partNumber")).value_or(0);
-  if (number == 0 || number > NamesObjects::parts_max)
-    co_return invalid_argument(
-        fmt::format("Part number must be an integer between 1 and {}, inclusive", NamesObjects::parts_max));
+  CO_TRY(const uint32_t number, part_number_of(call.request));
   CO_TRY(const files::proto::Answer found, co_await ask_parts(call, NamesObjects::parts_max, 0));
   const std::optional<ChecksumKind> kind = digests_of_upload(found.object().uploads(0)).kind;
   const bool copies = call.request.find_header("x-amz-copy-source") != nullptr;
@@ -99,7 +96,7 @@ Task<Response> upload_part(Call& call) {
          co_await (copies ? copy_part(call, sink, kind) : receive_body(call, sink, put_bytes_max, kind)));
   const Digests digests = received.digests();
   ObjectStep step = step_of_upload(call);
-  step.mutable_put_part()->set_number(static_cast<uint32_t>(number));
+  step.mutable_put_part()->set_number(number);
   step.mutable_put_part()->set_md5(received.md5());
   if (kind) step.mutable_put_part()->set_checksum(digests.checksum);
   CO_TRY(const ObjectAnswer stored, co_await call.store.take(call.user, call.bucket, call.key(), step, &content));
