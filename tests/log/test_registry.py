@@ -47,6 +47,46 @@ def test_confluents_serializers_write_at_one_node_and_read_at_another(cluster):
     assert call(cluster, "DELETE", "/subjects/a%2Fb%20notes-value", headers={"Origin": "http://other"})["error_code"] == 40301
 
 
+def test_a_schema_with_its_references_written_out_is_the_registered_one(cluster):
+    def order(price, tax, **more):
+        return {**record(price=price, taxes={"type": "array", "items": ["null", tax]}), "namespace": "shop", **more}
+
+    def refer(name):
+        return {"references": [{"name": f"shop.{name}", "subject": name, "version": 1}]}
+
+    currency = {"type": "enum", "name": "Currency", "symbols": ["EUR"]}
+    register(cluster, "Currency", {**currency, "namespace": "shop"})
+    register(cluster, "Money", record("shop.Money", unit="Currency"), **refer("Currency"))
+    first = register(cluster, "sales", order("shop.Money", "shop.Money"), **refer("Money"))
+    register(cluster, "sales", order("shop.Money", "shop.Money", doc="second"), **refer("Money"))
+    written_out = order(record("Money", unit=currency), "Money")
+    found = call(cluster, "POST", "/subjects/sales", {"schema": json.dumps(written_out)}, node=1)
+    assert (found.get("id"), found.get("version")) == (first, 1), found
+    assert register(cluster, "sales", written_out, node=2) == first
+    other = order(record("Money", unit={**currency, "symbols": ["EUR", "CHF"]}), "Money")
+    assert call(cluster, "POST", "/subjects/sales", {"schema": json.dumps(other)})["error_code"] == 40403
+    assert register(cluster, "sales", other) != first
+    assert call(cluster, "GET", "/subjects/sales/versions") == [1, 2, 3]
+
+
+@pytest.mark.parametrize("name, ref", [("https://shop.test/types/party.json", "../types/party.json#/$defs/name"),
+                                       ("../types/party.json", "https://shop.test/types/party.json#/$defs/name"),
+                                       ("party", "/types/party.json#/$defs/name")])
+def test_a_ref_is_resolved_against_the_id(cluster, name, ref):
+    def offer(path, to):
+        bill = {"$id": "https://shop.test/bills/bill.json", "properties": {"to": to}}
+        return call(cluster, "POST", path, {"schema": json.dumps(bill), "schemaType": "JSON",
+                                            "references": [{"name": name, "subject": "party", "version": 1}]})
+
+    register(cluster, "party", {"$id": "https://shop.test/types/party.json", "$defs": {"name": {"type": "string"}}},
+             schemaType="JSON")
+    versions = f"/subjects/bills-{len(name)}/versions"
+    assert "id" in offer(versions, {"$ref": ref})
+    verdicts = [offer(f"/compatibility{versions}/1", {"type": kind})["is_compatible"] for kind in ("string", "integer")]
+    assert verdicts == [True, False]
+    assert offer(versions, {"$ref": "party.json"})["error_code"] == 42201
+
+
 def test_ids_stay_unique_through_concurrent_writers_and_killed_nodes(cluster):
     def add(number, node):
         def attempt():

@@ -5,6 +5,7 @@
 
 #include "front/formats/avro_schema.h"
 #include "front/http/http_message.h"
+#include "services/log/registry/uri.h"
 
 namespace asterism::log::registry {
 
@@ -30,6 +31,20 @@ std::string_view implied_type(const json::object& object) {
   if (has_any_keyword(object, {"minimum", "maximum", "exclusiveMinimum", "exclusiveMaximum", "multipleOf"}))
     return "number";
   return has_any_keyword(object, {"minLength", "maxLength", "pattern", "format"}) ? "string" : "";
+}
+
+/// Each `$id` and `$ref` below an address may copy it. A longer one is no base for others.
+constexpr size_t address_bytes_max = 500;
+
+/// Its `$id`, or draft 4's `id`. Empty if it has none.
+std::string_view identifier_of(const json::value& schema) {
+  if (!schema.is_object()) return {};
+  for (const std::string_view name : {"$id", "id"}) {
+    const json::value* value = schema.get_object().if_contains(name);
+    if (value != nullptr && value->is_string() && value->get_string().size() <= address_bytes_max)
+      return value->get_string();
+  }
+  return {};
 }
 
 Status check_keywords(const json::object& object) {
@@ -62,12 +77,14 @@ class JsonSchema::Loader {
       for (const std::string& name : document.names) by_name_[name] = document_;
       note_identifiers(*document_);
     }
+    const std::string root_base = resolve_uri("", identifier_of(*document_));
+    for (size_t i = 0; i < documents.size(); ++i) note_addresses_of(documents[i], schema_.documents_[i], root_base);
     TRY(schema_.root_, load(*document_));
     while (!unresolved_.empty()) {
       const auto [reference, document] = unresolved_.back();
       unresolved_.pop_back();
       document_ = document;
-      TRY(const json::value* target, find_target(reference->keyword("$ref")->get_string()));
+      TRY(const json::value* target, find_target(*reference->keyword("$ref")));
       TRY(reference->parts.emplace_back(), load(*target));
     }
     for (const Shape& shape : schema_.shapes_)
@@ -78,6 +95,10 @@ class JsonSchema::Loader {
 
  private:
   using Kind = Shape::Kind;
+  struct Located {
+    const json::value* document = nullptr;
+    const json::value* value = nullptr;
+  };
 
   void note_identifiers(const json::value& value) {
     if (value.is_array())
@@ -90,8 +111,43 @@ class JsonSchema::Loader {
     }
   }
 
-  /// It sets document_ to that of the target.
-  Result<const json::value*> find_target(std::string_view reference) {
+  /// Returns the resolved address as a key of by_address_. Empty if it is too long.
+  std::string_view note_address(std::string_view base, std::string_view relative, Located place) {
+    std::string address = resolve_uri(base, relative);
+    if (address.size() > address_bytes_max) return {};
+    return by_address_.try_emplace(std::move(address), place).first->first;
+  }
+
+  /// A document is found under each of its names, which are relative to the schema's `$id`.
+  void note_addresses_of(const Document& given, const json::value& document, const std::string& root_base) {
+    std::string_view base;
+    for (const std::string& name : given.names)
+      base = note_address(root_base, name, {.document = &document, .value = &document});
+    note_addresses(document, document, base);
+  }
+
+  /// `base` is a key of by_address_, or empty.
+  void note_addresses(const json::value& document, const json::value& value, std::string_view base) {
+    if (value.is_array())
+      for (const json::value& item : value.get_array()) note_addresses(document, item, base);
+    if (!value.is_object()) return;
+    if (const std::string_view own = identifier_of(value); !own.empty() && !own.starts_with('#'))
+      base = note_address(base, own, {.document = &document, .value = &value});
+    if (const json::value* reference = value.get_object().if_contains("$ref")) bases_[reference] = base;
+    for (const auto& [name, member] : value.get_object()) note_addresses(document, member, base);
+  }
+
+  /// Null if the `$ref`, resolved against the `$id` around it, is no known address. It sets document_.
+  const json::value* find_by_address(const json::value& reference) {
+    const auto found = by_address_.find(resolve_uri(bases_[&reference], reference.get_string()));
+    if (found == by_address_.end()) return nullptr;
+    document_ = found->second.document;
+    return found->second.value;
+  }
+
+  /// It sets document_ to that of the target. A name that is spelled as the `$ref` comes before a resolved one.
+  Result<const json::value*> find_target(const json::value& keyword) {
+    const std::string_view reference = keyword.get_string();
     const std::string address(reference.substr(0, reference.find('#')));
     const std::string_view fragment = reference.substr(std::min(reference.size(), address.size() + 1));
     const json::value* target = document_;
@@ -102,6 +158,7 @@ class JsonSchema::Loader {
     const auto named =
         by_name_.find(address.starts_with("./") && !by_name_.contains(address) ? address.substr(2) : address);
     if (!address.empty()) target = named == by_name_.end() ? identified(address) : document_ = named->second;
+    if (target == nullptr) target = find_by_address(keyword);
     if (target != nullptr && fragment.starts_with('/')) {
       json::error_code error;
       target = target->find_pointer(percent_decode(fragment, false).value_or("?"), error);
@@ -225,6 +282,8 @@ class JsonSchema::Loader {
   const json::value* document_ = nullptr;  // that is being read
   std::map<std::string, const json::value*> by_name_;
   std::map<std::pair<const json::value*, std::string>, const json::value*> identified_;  // by document and `$id`
+  std::map<std::string, Located> by_address_;                                            // by resolved names and `$id`s
+  std::map<const json::value*, std::string_view> bases_;                                 // by the value of a `$ref`
   std::map<const json::value*, const Shape*> loaded_;
   std::map<std::pair<const json::object*, std::string_view>, const Shape*> typed_;
   std::vector<std::pair<Shape*, const json::value*>> unresolved_;  // references, and their documents

@@ -4,6 +4,7 @@
 
 #include "engine/base/utf8.h"
 #include "front/access/resource_pattern.h"
+#include "services/log/registry/avro_definitions.h"
 #include "services/log/topics.h"
 
 namespace asterism::log::registry {
@@ -117,11 +118,34 @@ Outcome<ParsedSchema> Subjects::parse_offer(const Offer& offer) {
   return parser_.parse(std::move(offered));
 }
 
+/// Java's generated classes send their schema without references, and with the referred types written out.
+Outcome<std::optional<PlacedVersion>> Subjects::find_written_out(const proto::Schema& offered,
+                                                                 const std::vector<PlacedVersion>& among) const {
+  if (offered.format() != proto::Schema::AVRO || !offered.references().empty()) return std::nullopt;
+  const Result<std::string> wanted = flat_definitions(std::span(&offered.text(), 1));
+  if (!wanted) return std::nullopt;
+  // Its own limit leaves that of the comparisons whole.
+  SchemaParser gatherer(draft_);
+  for (const PlacedVersion& each : among | std::views::reverse) {
+    TRY(const proto::Schema stored, schema(each.stored.id()));
+    if (stored.format() != proto::Schema::AVRO || stored.references().empty()) continue;
+    auto documents = gatherer.documents_of(stored);
+    if (!documents && documents.error().code == Code::too_large) break;
+    TRY_STATUS(documents);
+    std::vector<std::string> texts;
+    for (JsonSchema::Document& document : *documents) texts.push_back(std::move(document.text));
+    if (flat_definitions(texts).value_or("") == *wanted) return each;
+  }
+  return std::nullopt;
+}
+
 Outcome<PlacedVersion> Subjects::look_up(const Offer& offer, bool with_deleted) {
   TRY(const auto all, versions(offer.subject, with_deleted));
   TRY(const ParsedSchema parsed, parse_offer(offer));
   for (const PlacedVersion& each : all | std::views::reverse)
     if (each.stored.digest() == parsed.stored.digest()) return each;
+  TRY(const auto referring, find_written_out(parsed.stored, all));
+  if (referring) return *referring;
   return refuse(Code::schema_not_found, "Schema not found");
 }
 
@@ -198,6 +222,10 @@ Outcome<PlacedVersion> Subjects::add(const Offer& offer) {
   };
   for (const PlacedVersion& each : all | std::views::reverse)
     if (is_live(each) && is_same(each)) return each;
+  if (offer.id == 0 && offer.version == 0) {
+    TRY(const auto referring, find_written_out(parsed.stored, only_live(all)));
+    if (referring) return *referring;
+  }
 
   TRY_STATUS(check_writable(offer.subject));
   TRY(const proto::Settings settings, effective_settings(offer.subject));

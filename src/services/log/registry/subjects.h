@@ -57,6 +57,8 @@ class Subjects {
 
  private:
   Outcome<ParsedSchema> parse_offer(const Offer& offer);
+  Outcome<std::optional<PlacedVersion>> find_written_out(const proto::Schema& offered,
+                                                         const std::vector<PlacedVersion>& among) const;
   Outcome<std::vector<std::string>> compare_with(const ParsedSchema& offered, std::string_view level,
                                                  std::vector<PlacedVersion> earlier);
   Outcome<void> check_writable(const std::string& subject) const;
