@@ -10,7 +10,7 @@ import urllib.request
 
 import confluent_kafka
 
-from cluster import OTHER_PORT_OFFSET, Cluster, command, wait_until
+from cluster import OTHER_PORT_OFFSET, Cluster, command, metric_sum, wait_until
 from kafka_clients import SASL_AUTHENTICATE, SASL_HANDSHAKE, Confluent, ask, bootstrap, text
 from test_assigned_groups import (END, INCREMENTAL_ALTER_CONFIGS, LOADING, NOT_COORDINATOR, TOPIC_FORBIDDEN, UNSUPPORTED_VERSION,
                                   Reader, array, ask_coordinator, compact, coordinator, int32, login_at, rows)
@@ -231,3 +231,24 @@ def test_commands_console_and_backups(cluster, tmp_path):
     assert Sharer(cluster, "clerks", "c", "mail").heartbeat(-1) == 0
     rows(cluster, "delete", "clerks")
     assert rows(cluster, "list") == []
+
+
+def test_a_released_record_goes_to_a_member_that_has_not_released_it(cluster):
+    client = Confluent(bootstrap(cluster))
+    client.create("picky", 1)
+    client.produce("picky", [b"task"], 1)
+    configure(cluster, "choosers", delivery_count_limit=4)
+    a, b, c = (Sharer(cluster, "choosers", name, "picky").join() for name in "abc")
+    assert a.fetch(1) == {0: 1}
+    for member in b, c:
+        wait_until(lambda: member.try_fetch(1) == (0, {}), 20, "a session at the leader")
+    assert a.acknowledge({0: RELEASE}) and a.try_fetch(1) == (0, {})
+    assert b.fetch(1) == {0: 2}
+    assert b.acknowledge({0: RELEASE}) and a.try_fetch(1) == b.try_fetch(1) == (0, {})
+    assert c.fetch(1) == {0: 3}
+    assert c.acknowledge({0: RELEASE}) and c.try_fetch(1) == (0, {0: 4})  # all have released it
+    assert c.acknowledge({0: RELEASE})
+    assert metric_sum(cluster.nodes[c.node], "asterism_log_share_records_given_up_total") == 1
+    wait_until(lambda: "has given up offset 0 of picky-0 after 4 deliveries" in cluster.log(c.node), 10, "the log")
+    for member in a, b, c:
+        member.close()

@@ -35,6 +35,7 @@ class Broker {
   /// The whole answer with its length; nothing where the client wants none. Errors end the connection: corrupt,
   /// unsupported, and unavailable where records with acks=0 were refused.
   Task<Result<Buffers>> serve(Client& client, const Buffer& message);
+  void report(MetricsPage& page) const { shares_.report(page); }
 
  private:
   ServiceContext& context() const;

@@ -148,6 +148,7 @@ void Server::stop() { connections_.stop(); }
 
 void Server::report(MetricsPage& page) const {
   connections_.report(page, "kafka", "Kafka");
+  broker_.report(page);
   page.counter("asterism_kafka_received_bytes_total", "Bytes received from Kafka clients.", counters_.bytes_received);
   page.counter("asterism_kafka_sent_bytes_total", "Bytes sent to Kafka clients.", counters_.bytes_sent);
   for (const auto& [key, time] : counters_.requests)

@@ -144,17 +144,27 @@ Task<Answer<void>> LedShare::store(Ticket ticket, Instant deadline) {
 
 // Records.
 
+void LedShare::tidy(const Partition& partition, const ShareSettings& settings) {
+  const std::vector<uint64_t> exhausted = state_->tidy(now(), partition.start(), settings.deliveries_max);
+  store_.exhausted_records().add(exhausted.size(), store_.log().context().log, now(), [&] {
+    const Topic* topic = store_.log().topics().find(place_.topic);
+    return fmt::format("share group {:?} has given up offset {} of {}-{} after {} deliveries", group_,
+                       exhausted.front(), topic != nullptr ? topic->name : "", place_.index, settings.deliveries_max);
+  });
+}
+
 Task<Answer<void>> LedShare::acquire(Partition& partition, const ShareSettings& settings,
                                      SharePartition::Taking& taking, uint64_t max_bytes, Partition::Fetched& into) {
   const uint64_t tenure = tenure_;
+  fetchers_.insert(taking.holder);
   const Line::Turn turn(reads_);
   while (!turn.has_come()) co_await turn.wait();
   taking.deliveries_max = settings.deliveries_max;
   for (int fruitless = 0; !taking.is_done && state_ && tenure_ == tenure;) {
     taking.until = now() + settings.lock;
     taking.pending_max = held_.share_is_at_limit() ? pending_least : settings.pending_max;
-    state_->tidy(now(), partition.start(), settings.deliveries_max);
-    const std::optional<uint64_t> offset = state_->wanted(taking.pending_max);
+    tidy(partition, settings);
+    const std::optional<uint64_t> offset = state_->wanted(taking.pending_max, taking.holder);
     if (!offset || *offset >= (settings.reads_committed ? partition.stable_end() : partition.end())) break;
     // Ranges are answered in order, and this record was released after later ones had been locked.
     if (!taking.acquired.empty() && *offset <= static_cast<uint64_t>(taking.acquired.back().last)) break;
@@ -196,15 +206,17 @@ Task<Answer<void>> LedShare::offer(const Partition::Fetched& read, SharePartitio
 LogError LedShare::acknowledge(const Partition& partition, const ShareSettings& settings, SharePartition::Holder holder,
                                std::span<const AcknowledgedRange> ranges) {
   if (!state_) return LogError::record_not_held;
-  state_->tidy(now(), partition.start(), settings.deliveries_max);
-  const LogError error = state_->acknowledge(holder, ranges, now() + settings.lock);
-  state_->tidy(now(), partition.start(), settings.deliveries_max);
+  tidy(partition, settings);
+  const SharePartition::Handover handover{.fetchers = fetchers_, .until = now() + handover_time};
+  const LogError error = state_->acknowledge(holder, ranges, now() + settings.lock, handover);
+  tidy(partition, settings);
   charge();
   if (state_->wanted(settings.pending_max).value_or(UINT64_MAX) < partition.end()) partition.wake_watchers();
   return error;
 }
 
 void LedShare::release(SharePartition::Holder holder) {
+  stop_fetching(holder);
   if (!is_held_by(holder)) return;
   state_->release(holder);
   wake_fetchers();

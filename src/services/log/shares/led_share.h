@@ -16,6 +16,9 @@ class LedShare {
   /// So many records may be pending while the node's memory for share groups is used up.
   static constexpr size_t pending_least = 16;
 
+  /// So long a released record waits for a member that has not released it.
+  static constexpr Duration handover_time = 3s;
+
   /// The store and the memory must outlive it.
   LedShare(ShareStore& store, MemoryShare& memory, std::string group, GroupPartition place, ShardId partition);
 
@@ -34,6 +37,8 @@ class LedShare {
   /// Errors: those of SharePartition::acknowledge().
   LogError acknowledge(const Partition& partition, const ShareSettings& settings, SharePartition::Holder holder,
                        std::span<const AcknowledgedRange> ranges);
+  /// The holder counts as one that may take released records, from its first acquire() until this call.
+  void stop_fetching(SharePartition::Holder holder) { fetchers_.erase(holder); }
   void release(SharePartition::Holder holder);
   bool is_held_by(SharePartition::Holder holder) const { return state_ && state_->is_held_by(holder); }
 
@@ -53,6 +58,7 @@ class LedShare {
   void adopt(std::optional<SharePartition> state);
   Task<Answer<void>> offer(const Partition::Fetched& read, SharePartition::Taking& taking, uint64_t max_bytes,
                            Partition::Fetched& into);
+  void tidy(const Partition& partition, const ShareSettings& settings);
   void charge();
   void wake_fetchers() const;
 
@@ -63,6 +69,7 @@ class LedShare {
   const GroupPartition place_;
   const ShardId partition_;
 
+  std::set<SharePartition::Holder> fetchers_;
   std::optional<SharePartition> state_;
   uint64_t tenure_ = 0;          // rises whenever `state_` is replaced
   int64_t revision_ = 0;         // that is stored, as far as this node knows

@@ -18,6 +18,25 @@ Acknowledgement kind_at(const AcknowledgedRange& range, uint64_t offset) {
 
 }  // namespace
 
+bool SharePartition::Pending::was_released_by(Holder one) const {
+  return one != nobody && std::ranges::count(releasers, static_cast<uint32_t>(one)) > 0;
+}
+
+bool SharePartition::Pending::is_free_for(Holder one) const {
+  return holder == nobody && (until == Instant() || !was_released_by(one));
+}
+
+void SharePartition::Pending::hand_over(const Handover& handover) {
+  if (!was_released_by(holder)) {
+    std::shift_right(releasers.begin(), releasers.end(), 1);
+    releasers[0] = static_cast<uint32_t>(holder);
+  }
+  holder = nobody;
+  const bool all_have_released =
+      std::ranges::all_of(handover.fetchers, [&](Holder each) { return was_released_by(each); });
+  until = all_have_released ? Instant() : handover.until;
+}
+
 SharePartition::SharePartition(uint64_t start, BytesView encoded) : next_(start) {
   if (encoded.empty() || decode(encoded)) return;
   next_ = start;
@@ -78,20 +97,27 @@ void SharePartition::remove_done() {
   if (pending_.size() < pending_.capacity() / 4) pending_.shrink_to_fit();
 }
 
-void SharePartition::tidy(Instant now, uint64_t log_start, int16_t deliveries_max) {
+std::vector<uint64_t> SharePartition::tidy(Instant now, uint64_t log_start, int16_t deliveries_max) {
+  std::vector<uint64_t> exhausted;
   for (Pending& record : pending_) {
-    if (record.until <= now) record.holder = nobody;
-    const bool is_given_up = record.offset < log_start || record.deliveries >= deliveries_max;
-    if (record.holder == nobody && is_given_up) record.deliveries = 0;
+    if (record.until <= now) {
+      record.holder = nobody;
+      record.until = {};
+    }
+    if (record.holder != nobody) continue;
+    if (record.deliveries >= deliveries_max) exhausted.push_back(record.offset);
+    if (record.deliveries >= deliveries_max || record.offset < log_start) record.deliveries = 0;
   }
   remove_done();
-  if (next_ >= log_start) return;
+  if (next_ >= log_start) return exhausted;
   next_ = log_start;
   ++changes_;
+  return exhausted;
 }
 
-std::optional<uint64_t> SharePartition::wanted(size_t pending_max) const {
-  const auto unlocked = std::ranges::find(pending_, nobody, &Pending::holder);
+std::optional<uint64_t> SharePartition::wanted(size_t pending_max, Holder holder) const {
+  const auto unlocked =
+      std::ranges::find_if(pending_, [&](const Pending& record) { return record.is_free_for(holder); });
   if (unlocked != pending_.end()) return unlocked->offset;
   return pending_.size() < pending_max ? std::optional(next_) : std::nullopt;
 }
@@ -137,7 +163,7 @@ bool SharePartition::offer(const Batch& batch, Taking& taking) {
   ASSERT(taking.holder != nobody && taking.pending_max <= ShareSettings::pending_most);
   bool has_begun = false, lacks_records = false;
   for (Pending& record : within(batch.first, batch.end)) {
-    if (record.holder != nobody) continue;
+    if (!record.is_free_for(taking.holder)) continue;
     // A compaction has removed it since its last delivery.
     if (batch.records && !std::ranges::binary_search(*batch.records, record.offset)) {
       record.deliveries = 0;
@@ -172,7 +198,8 @@ LogError SharePartition::check(Holder holder, std::span<const AcknowledgedRange>
   return LogError::none;
 }
 
-LogError SharePartition::acknowledge(Holder holder, std::span<const AcknowledgedRange> ranges, Instant until) {
+LogError SharePartition::acknowledge(Holder holder, std::span<const AcknowledgedRange> ranges, Instant until,
+                                     const Handover& handover) {
   if (const LogError error = check(holder, ranges); error != LogError::none) return error;
   for (const AcknowledgedRange& range : ranges)
     for (Pending& record : within(static_cast<uint64_t>(range.first), static_cast<uint64_t>(range.last) + 1)) {
@@ -181,7 +208,7 @@ LogError SharePartition::acknowledge(Holder holder, std::span<const Acknowledged
       if (kind == Acknowledgement::renew)
         record.until = until;
       else if (kind == Acknowledgement::release)
-        record.holder = nobody;
+        record.hand_over(handover);
       else
         record.deliveries = 0;
     }
@@ -190,8 +217,11 @@ LogError SharePartition::acknowledge(Holder holder, std::span<const Acknowledged
 }
 
 void SharePartition::release(Holder holder) {
-  for (Pending& record : pending_)
-    if (record.holder == holder) record.holder = nobody;
+  for (Pending& record : pending_) {
+    if (record.holder != holder) continue;
+    record.holder = nobody;
+    record.until = {};
+  }
 }
 
 bool SharePartition::is_held_by(Holder holder) const {

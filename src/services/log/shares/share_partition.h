@@ -1,7 +1,9 @@
 // What one share group has done with the records of one partition. Pure.
 #pragma once
 
+#include <array>
 #include <optional>
+#include <set>
 #include <span>
 #include <vector>
 
@@ -48,11 +50,11 @@ class SharePartition {
   /// Rises whenever start() or encode() changes.
   uint64_t changes() const { return changes_; }
 
-  /// Ends locks that have expired. Gives up the unlocked records that lie before `log_start` or have had all their
-  /// deliveries.
-  void tidy(Instant now, uint64_t log_start, int16_t deliveries_max);
-  /// The first offset that could be acquired.
-  std::optional<uint64_t> wanted(size_t pending_max) const;
+  /// Ends locks and handovers that have expired. Gives up the unlocked records that lie before `log_start` or have had
+  /// all their deliveries. Returns the offsets of the latter.
+  std::vector<uint64_t> tidy(Instant now, uint64_t log_start, int16_t deliveries_max);
+  /// The first offset that the holder could acquire, or that any could.
+  std::optional<uint64_t> wanted(size_t pending_max, Holder holder = nobody) const;
 
   struct Batch {
     uint64_t first = 0, end = 0;
@@ -74,8 +76,15 @@ class SharePartition {
   /// a record that kills its consumers must not use up the deliveries of others.
   bool offer(const Batch& batch, Taking& taking);
 
+  /// While it lasts, a released record is withheld from the holders that have released it, so that they do not use up
+  /// its deliveries. There is none if all `fetchers` have released the record.
+  struct Handover {
+    const std::set<Holder>& fetchers;
+    Instant until;
+  };
   /// All of them or none; renewed locks last until `until`. Errors: invalid_acknowledgement, record_not_held.
-  LogError acknowledge(Holder holder, std::span<const AcknowledgedRange> ranges, Instant until);
+  LogError acknowledge(Holder holder, std::span<const AcknowledgedRange> ranges, Instant until,
+                       const Handover& handover);
   void release(Holder holder);
   bool is_held_by(Holder holder) const;
 
@@ -84,7 +93,13 @@ class SharePartition {
     uint64_t offset = 0;
     int16_t deliveries = 0;  // 0 within a step: it is done
     Holder holder = nobody;
-    Instant until{};
+    Instant until{};  // the end of its lock, or without a holder that of its handover; else zero
+    /// The low bits of the latest holders that have released it, the last one first. Four suffice for five deliveries.
+    std::array<uint32_t, 4> releasers{};
+
+    bool was_released_by(Holder one) const;
+    bool is_free_for(Holder one) const;
+    void hand_over(const Handover& handover);
   };
 
   bool decode(BytesView encoded);

@@ -22,7 +22,7 @@ class SharedRecords : public ::testing::Test {
   }
   LogError say(SharePartition::Holder holder, const std::vector<AcknowledgedRange>& ranges) {
     state_.tidy(now_, log_start_, 3);
-    return state_.acknowledge(holder, ranges, now_ + 30s);
+    return state_.acknowledge(holder, ranges, now_ + 30s, {.fetchers = fetchers_, .until = now_ + 3s});
   }
   void fail_over() { state_ = SharePartition(state_.start(), state_.encode()); }
 
@@ -30,6 +30,7 @@ class SharedRecords : public ::testing::Test {
   Instant now_{1};
   uint64_t log_start_ = 0;
   size_t pending_max_ = 100;
+  std::set<SharePartition::Holder> fetchers_;
 };
 
 TEST_F(SharedRecords, HaveOneHolderAtATime) {
@@ -41,6 +42,28 @@ TEST_F(SharedRecords, HaveOneHolderAtATime) {
   EXPECT_EQ(state_.start(), 1u);
   EXPECT_EQ(state_.lag(0, 20), 17u);
   EXPECT_EQ(take(3, 2, {{0, 10}, {10, 20}}), (Ranges{{1, 1, 2}, {10, 10, 1}}));
+}
+
+TEST_F(SharedRecords, GoFirstToAHolderThatHasNotReleasedThem) {
+  fetchers_ = {1, 2, 3};
+  EXPECT_EQ(take(1, 1), (Ranges{{0, 0, 1}}));
+  EXPECT_EQ(say(1, {{0, 0, {release}}}), LogError::none);
+  EXPECT_EQ(state_.wanted(100, 1), 1u);
+  EXPECT_EQ(take(1, 1), (Ranges{{1, 1, 1}}));
+  EXPECT_EQ(take(2, 1), (Ranges{{0, 0, 2}}));
+  EXPECT_EQ(say(2, {{0, 0, {release}}}), LogError::none);
+  EXPECT_EQ(take(1, 1), (Ranges{{2, 2, 1}}));
+  now_ = now_ + 3s;
+  EXPECT_EQ(take(1, 1), (Ranges{{0, 0, 3}}));
+  EXPECT_EQ(say(1, {{0, 0, {release}}}), LogError::none);
+  EXPECT_EQ(state_.tidy(now_, 0, 3), std::vector<uint64_t>{0});
+}
+
+TEST_F(SharedRecords, ComeBackAtOnceToTheOnlyHolder) {
+  fetchers_ = {1};
+  take(1, 1);
+  EXPECT_EQ(say(1, {{0, 0, {release}}}), LogError::none);
+  EXPECT_EQ(take(1, 1), (Ranges{{0, 0, 2}}));
 }
 
 TEST_F(SharedRecords, ComeAgainWhenALockExpiresUnlessItIsRenewed) {

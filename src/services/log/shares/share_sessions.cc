@@ -4,7 +4,7 @@
 
 namespace asterism::log {
 
-constexpr size_t share_session_bytes = 500, session_place_bytes = 100;
+constexpr size_t share_session_bytes = 500, session_place_bytes = 150;
 
 ShareSession::ShareSession(ShareSessions& all, std::string group, std::string member)
     : all_(all), key_(std::move(group), std::move(member)), holder_(++all.last_holder_), held_(&all.memory_) {
@@ -39,8 +39,12 @@ bool ShareSession::add(std::span<const GroupPartition> places) {
 }
 
 void ShareSession::forget(std::span<const GroupPartition> places) {
-  for (const GroupPartition& place : places)
-    if (const auto found = places_.find(place); found != places_.end()) found->second.is_fetched = false;
+  for (const GroupPartition& place : places) {
+    const auto found = places_.find(place);
+    if (found == places_.end()) continue;
+    found->second.is_fetched = false;
+    if (found->second.share) found->second.share->stop_fetching(holder_);
+  }
   std::erase_if(places_, [&](const auto& each) {
     const Place& place = each.second;
     return !place.is_fetched && !(place.share && place.share->is_held_by(holder_));

@@ -55,6 +55,7 @@ class ShareSessions {
   ShareSessions(PartitionedLog& log, uint64_t memory_bytes) : store_(log), memory_(memory_bytes) {}
 
   ShareStore& store() { return store_; }
+  void report(MetricsPage& page) const { store_.report(page); }
   /// Closes the member's earlier session. The caller owns the new one. Null while the memory is used up.
   std::shared_ptr<ShareSession> open(const std::string& group, const std::string& member);
   /// Null where none is open.

@@ -31,6 +31,11 @@ Task<void> take_numbers(size_t& next, size_t count, const std::function<Task<voi
 
 }  // namespace
 
+void ShareStore::report(MetricsPage& page) const {
+  page.counter("asterism_log_share_records_given_up_total",
+               "Records that share groups have given up at their limit of deliveries.", exhausted_records_.total());
+}
+
 ShareStore::ShareStore(PartitionedLog& log) : log_(log) {
   Rpc& rpc = log.context().member.rpc;
   rpc.handle(coordinator_share_exchange, [this](RpcRequest request) { return serve_exchange(std::move(request)); });

@@ -1,6 +1,7 @@
 // What is stored of share partitions, from any node: each call goes to the group's coordinator.
 #pragma once
 
+#include "front/service/discard_counter.h"
 #include "front/service/service.h"
 #include "services/log/groups/stored_groups.h"
 
@@ -14,6 +15,9 @@ class ShareStore {
   explicit ShareStore(PartitionedLog& log);
 
   PartitionedLog& log() const { return log_; }
+  /// Records that were given up at their limit of deliveries.
+  DiscardCounter& exhausted_records() { return exhausted_records_; }
+  void report(MetricsPage& page) const;
   /// Coordinator::exchange_share(). Errors: offset_rejected; timed_out, after which a write may still take effect.
   Task<Answer<GroupOffset>> exchange(ShareExchange request, Instant deadline);
 
@@ -28,6 +32,7 @@ class ShareStore {
   Task<Result<Bytes>> serve_bounds(RpcRequest request);
 
   PartitionedLog& log_;
+  DiscardCounter exhausted_records_;
 };
 
 /// Runs `each` for the numbers below `count`, some dozens at a time.
