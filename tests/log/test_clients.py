@@ -52,6 +52,22 @@ def test_topics(cluster, node, kind):
     assert client.partitions(topic) == 0
 
 
+def test_a_setting_and_an_acl_without_effect_are_logged(cluster):
+    def logs():
+        return "".join(cluster.log(node) for node in range(3))
+
+    client = Confluent(bootstrap(cluster))
+    topic = NewTopic("eager", 1, 3, config={"min.insync.replicas": "3", "retention.ms": "5"})
+    client.admin.create_topics([topic])["eager"].result()
+    client.configure("eager", "compression.type", "zstd")
+    acl = kafka.admin.ACL("User:ada", "*", kafka.admin.ACLOperation.READ, kafka.admin.ACLPermissionType.ALLOW,
+                          kafka.admin.ResourcePattern(kafka.admin.ResourceType.TOPIC, "eager"))
+    assert Python(bootstrap(cluster)).admin.create_acls([acl])["succeeded"] == [acl]
+    for words in 'eager has min.insync.replicas="3". No effect', 'eager has compression.type="zstd". No effect', "creates ACLs":
+        wait_until(lambda: words in logs(), 10, words)
+    assert "eager has retention.ms" not in logs()
+
+
 @nodes
 @clients
 def test_a_group_shares_partitions_and_resumes(cluster, node, kind):

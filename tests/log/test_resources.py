@@ -9,7 +9,7 @@ import pytest
 from kafka.record.default_records import DefaultRecordBatchBuilder
 
 from applications import app, deploy
-from cluster import Cluster, own_status, resident_mb, wait_until
+from cluster import Cluster, metric_sum, own_status, resident_mb, wait_until
 from emergency import Topic, brokers, must, segments, send, size_of
 from kafka_clients import ask, bootstrap, text
 
@@ -105,3 +105,5 @@ def test_idle_topics_give_back_memory_and_expired_records(tmp_path):
         for topic in topics:
             must(cluster, "topic", "set", topic.name, "retention.ms=1")
         wait_until(lambda: size_of(segments(cluster, 0)) < 30 * 1_100_000, 45, "expired records to go", every=0.2)
+        wait_until(lambda: metric_sum(cluster.nodes[0], "asterism_log_expired_offsets_total") >= 30 * 22, 10, "the count")
+        assert 1 <= cluster.log(0).count("retention has deleted") <= 2

@@ -25,6 +25,7 @@ struct SettingKind {
   const char* broker_name = nullptr;     // of the default, among a broker's settings
   const char* unsupported = nullptr;     // a value that Kafka takes and this log cannot honour
 
+  bool has_effect() const { return !std::string_view(meaning).starts_with("No effect"); }
   std::string value_in(const SettingValues& values) const;
 };
 inline constexpr size_t setting_bytes_max = 1024;

@@ -68,6 +68,7 @@ class Broker {
   MemoryShare memory_;
   FetchSessions sessions_;
   log::ShareSessions shares_;
+  bool has_warned_of_acls_ = false;
 };
 
 inline constexpr const char* endpoint_name = "kafka";

@@ -87,6 +87,8 @@ Task<CreateAclsResponse> Broker::serve(Client& client, CreateAclsRequest request
   CreateAclsResponse response;
   AccessChanges changes(context(), client);
   const Status fits = check_acl_count(request.creations.size());
+  if (context().logins == nullptr && !std::exchange(has_warned_of_acls_, true))
+    context().log.warning("a Kafka client creates ACLs, which have no effect until logins are turned on");
   for (const Acl& acl : request.creations) {
     Status created = fits;
     if (fits) created = co_await create_acl(changes, context().access, client, acl);

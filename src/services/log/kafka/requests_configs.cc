@@ -288,7 +288,10 @@ Task<Response> alter_topics(PartitionedLog& log, const Client& client, Request r
     if (!valid || request.validate_only) continue;
     const Bytes command = log::Topics::configure(asked.name, change->set, change->reset, change->replace);
     const Status done = co_await log.propose(command, deadline);
-    if (done) continue;
+    if (done) {
+      log.warn_of_ignored_settings(asked.name, change->set);
+      continue;
+    }
     answered.error = error_of(done.error());
     answered.error_message = done.error().message;
   }

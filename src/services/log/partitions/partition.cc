@@ -316,19 +316,23 @@ void Partition::limit_segments(const TopicSettings& settings) {
   log_.limit_segments(static_cast<uint32_t>(segment_bytes(settings)), settings.segment_ms);
 }
 
-Task<void> Partition::tidy(TopicSettings settings, Instant deadline) {
+Task<uint64_t> Partition::tidy(TopicSettings settings, Instant deadline) {
   limit_segments(settings);
   // A restart or an error may have kept the files from being cut.
   if (compacted_.empty() && start_ > log_.first_record()) log_.cut_before(start_);
   if (compacted_.first_needed > log_.first_index()) log_.cut_before(compacted_.first_needed);
   co_await check_first_record(deadline);
-  if (!leads() || !settings.deletes || (settings.retention_ms < 0 && settings.retention_bytes < 0)) co_return;
-  if (log_.first_record() > dirty_start()) co_return;  // a prefix is not applied yet, or files are missing
+  if (!leads() || !settings.deletes || (settings.retention_ms < 0 && settings.retention_bytes < 0)) co_return 0;
+  if (log_.first_record() > dirty_start()) co_return 0;  // a prefix is not applied yet, or files are missing
   SegmentedLog::Retention retention;
   if (settings.retention_ms >= 0 && clock_.is_trusted())
     retention.oldest_ms = clock_.wall_now().us / 1000 - settings.retention_ms;
   if (settings.retention_bytes >= 0) retention.max_bytes = static_cast<uint64_t>(settings.retention_bytes);
-  if (const auto end = co_await end_of_expired(retention); end && *end > start_) (void)co_await cut(*end, deadline);
+  const Result<uint64_t> end = co_await end_of_expired(retention);
+  if (!end || *end <= start_) co_return 0;
+  const uint64_t expired = *end - start_;
+  const Answer<void> done = co_await cut(*end, deadline);
+  co_return done ? expired : 0;
 }
 
 /// The oldest records are those of the prefix, wherever its chunks lie in the files.

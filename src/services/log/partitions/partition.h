@@ -122,8 +122,9 @@ class Partition final : public group::StateMachine {
 
   /// Sets the size and age at which a new file begins.
   void limit_segments(const TopicSettings& settings);
-  /// Once in a while: the leader has all replicas give up what the topic's settings do not keep.
-  Task<void> tidy(TopicSettings settings, Instant deadline);
+  /// Once in a while: the leader has all replicas give up what the topic's settings do not keep. Yields how many
+  /// offsets that were.
+  Task<uint64_t> tidy(TopicSettings settings, Instant deadline);
 
   /// Reads before its end are served from its chunks.
   const CompactedPrefix& compacted() const { return compacted_; }

@@ -269,6 +269,7 @@ Task<Result<const Topic*>> PartitionedLog::create(NewTopic wanted, Instant deadl
   const auto partitions = static_cast<uint32_t>(wanted.partitions != -1 ? wanted.partitions : default_partitions());
   const Bytes command = Topics::create(topic, partitions, context_.member.down_for_placement(), wanted.assignments);
   CO_TRY_STATUS(co_await propose(command, deadline));
+  warn_of_ignored_settings(topic.name, topic.settings);
   (void)co_await with_deadline(deadline, [](PartitionedLog& log, std::string name) -> Task<Status> {
     co_await log.wait_for_leaders(std::move(name));
     co_return Status();
@@ -311,9 +312,24 @@ Task<void> PartitionedLog::tidy() {
       if (!partition || topic == nullptr) continue;
       TopicSettings settings = TopicSettings::of(topic->settings);
       if (is_resting(topic->name)) settings.deletes = false;
-      co_await partition->tidy(settings, context_.executor.now() + tidy_limit);
+      const std::string name = topic->name;  // the topic may be deleted meanwhile
+      const uint64_t expired = co_await partition->tidy(settings, context_.executor.now() + tidy_limit);
+      expired_offsets_.add(expired, context_.log, context_.executor.now(),
+                           [&] { return fmt::format("retention has deleted {} offsets of topic {}", expired, name); });
     }
   }
+}
+
+void PartitionedLog::report(MetricsPage& page) const {
+  page.counter("asterism_log_expired_offsets_total",
+               "Offsets that retention has deleted from partitions that this node led.", expired_offsets_.total());
+}
+
+void PartitionedLog::warn_of_ignored_settings(const std::string& topic, const SettingValues& settings) const {
+  for (const auto& [name, value] : settings)
+    if (const SettingKind* kind = find_setting(name);
+        kind != nullptr && !kind->has_effect() && value != kind->otherwise)
+      context_.log.warning("topic {} has {}={:?}. {}", topic, name, value, kind->meaning);
 }
 
 ShardId PartitionedLog::coordinating(std::string_view consumer_group) const {

@@ -4,6 +4,7 @@
 #include <deque>
 #include <unordered_map>
 
+#include "front/service/discard_counter.h"
 #include "front/service/service.h"
 #include "services/log/groups/coordinator.h"
 #include "services/log/partitions/partition.h"
@@ -78,6 +79,9 @@ class PartitionedLog {
   Status check(const NewTopic& topic) const;
   /// Whether all members can honour checked settings. Errors: invalid_argument.
   Task<Status> check_level(const SettingValues& settings, Instant deadline);
+  /// Logs those that have no effect and differ from their defaults.
+  void warn_of_ignored_settings(const std::string& topic, const SettingValues& settings) const;
+  void report(MetricsPage& page) const;
   /// Completes when its partitions have leaders, or at the deadline.
   Task<Result<const Topic*>> create(NewTopic topic, Instant deadline);
   /// With its records and all rights to it, which a later one of that name must not have.
@@ -122,6 +126,7 @@ class PartitionedLog {
   GroupMemory group_memory_{.bytes_max = third_of_memory(context_)};
   std::map<ShardId, std::shared_ptr<Coordinator>> coordinators_;
   uint64_t next_producer_ = 0, producers_end_ = 0;
+  DiscardCounter expired_offsets_;
   Transactions transactions_{*this};
   TaskGroup tasks_;
 };

@@ -48,6 +48,7 @@ class LogService final : public Service {
   void report(MetricsPage& page) const override {
     server_.report(page);
     compactor_.report(page);
+    log_.report(page);
     log_.transactions().report(page);
   }
   Task<Result<Holdings>> holdings(Instant) override {
