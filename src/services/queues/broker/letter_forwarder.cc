@@ -168,7 +168,9 @@ Task<void> LetterForwarder::forward_all(Keeper keeper) {
         pause = letters_pause_least;
         continue;
       }
-      if (pause >= letters_pause_most) warn(forwarded.error());
+      // An earlier leader, or a purge, has dealt with the letter.
+      const bool is_outdated = forwarded.error().code == ErrorCode::wrong_epoch;
+      if (pause >= letters_pause_most && !is_outdated) warn(forwarded.error());
     }
     co_await sleep_for(pause);
     const auto crowding = static_cast<int64_t>(1 + forwarding_.size() / keepers_at_full_pace);
