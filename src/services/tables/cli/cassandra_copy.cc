@@ -55,6 +55,8 @@ class CassandraCopy {
     CO_TRY(target_.cluster, CqlCluster::open(core_, options_.target));
     CO_TRY(nodes_, BackupNodes::open(core_, options_.target.data));
     for (CopySide* side : {&source_, &target_}) CO_TRY_STATUS(co_await connect(*side));
+    if (!options_.only_compares)
+      CO_TRY_STATUS(co_await check_source_is_other(*source_.client, *target_.client, now() + copy_request_limit));
     CO_TRY(const auto names, co_await copy_schemas());
     CO_TRY_STATUS(co_await target_schema_.read(*nodes_));
     std::vector<RowCopier> copiers;

@@ -85,6 +85,16 @@ Task<Result<std::vector<std::string>>> read_source_keyspaces(cql::CqlClient& sou
   co_return names;
 }
 
+Task<Status> check_source_is_other(cql::CqlClient& source, cql::CqlClient& target, Instant deadline) {
+  CO_TRY(const auto theirs, co_await source.query_all("SELECT host_id FROM system.local", deadline, of_own_node()));
+  for (const char* query : {"SELECT host_id FROM system.local", "SELECT host_id FROM system.peers_v2"}) {
+    CO_TRY(const auto ours, co_await target.query_all(query, deadline, of_own_node()));
+    if (std::ranges::find_first_of(ours, theirs) != ours.end())
+      co_return fail(ErrorCode::invalid_argument, "the source is a node of this cluster: name one of Cassandra");
+  }
+  co_return Status();
+}
+
 Task<Result<CopiedSchema>> copy_schema(Executor& executor, cql::CqlClient& source, cql::CqlClient* target,
                                        std::string keyspace, std::string table) {
   const auto deadline = [&] { return executor.now() + schema_statement_limit; };

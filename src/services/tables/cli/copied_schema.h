@@ -21,4 +21,7 @@ Task<Result<std::vector<std::string>>> read_source_keyspaces(cql::CqlClient& sou
 Task<Result<CopiedSchema>> copy_schema(Executor& executor, cql::CqlClient& source, cql::CqlClient* target,
                                        std::string keyspace, std::string table);
 
+/// A copy of a cluster into itself would add each counter to itself. Errors also: invalid_argument.
+Task<Status> check_source_is_other(cql::CqlClient& source, cql::CqlClient& target, Instant deadline);
+
 }  // namespace asterism
