@@ -47,6 +47,8 @@ void* Heap::reallocate(void* block, size_t old_size, size_t size, Share share) {
   if (moved == nullptr) return nullptr;
   header = static_cast<Header*>(moved);
   if (before != 0) forget(*header, old_size);
+  // Lua's table of strings is such a block, and any process may be the one that makes it double.
+  if (before != 0 && header->share == 0) share = 0;
   // Lua passes the type of a new block in the place of its old size.
   const size_t type = before == 0 ? old_size : LUA_TNIL;
   const bool is_numbered = type == LUA_TTABLE || type == LUA_TFUNCTION || type == LUA_TTHREAD;

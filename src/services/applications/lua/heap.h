@@ -20,7 +20,7 @@ class Heap {
   /// It never has more than `room` bytes.
   explicit Heap(size_t room) : room_(room) {}
 
-  /// As lua_Alloc. New and resized blocks count for the share.
+  /// As lua_Alloc. New and resized blocks count for the share, but those that no process has allocated never do.
   void* reallocate(void* block, size_t old_size, size_t size, Share share);
   /// `block` is a table, a function or a coroutine.
   static Serial serial_of(const void* block);
