@@ -12,8 +12,6 @@ import {Services} from "./services";
 import {Sky} from "./sky";
 
 const eventsMax = 100;
-/** Of pages, in URLs. */
-const otherNames = new Map([["sky", "cluster"], ["ledgers", "chains"]]);
 
 const title = h("span", {class: "cluster"});
 const summary = h("p", {class: "summary"});
@@ -144,7 +142,8 @@ for (const {name, page, mainClass} of pages) mains.set(name, h("main", {class: m
 
 function route(): void {
   const [, asked, place] = /^#(\w*)\/?(.*)$/.exec(location.hash) ?? ["", "", ""];
-  const named = otherNames.get(asked!) ?? asked!;
+  // Earlier releases have this name in their URLs.
+  const named = asked === "sky" ? "cluster" : asked!;
   const page = mains.has(named) ? named : "start";
   for (const [name, main] of mains) main.hidden = name !== page;
   services.poll.show(page === "cluster");

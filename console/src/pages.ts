@@ -1,6 +1,7 @@
 // The first page, and those of the services and of the stories, in the order of their tabs.
 import {ApplicationsPage} from "src/services/applications/console/applications";
 import {ChainsPage} from "src/services/ledgers/console/chains";
+import type {Client} from "./clients";
 import {ContentPage} from "src/services/content/console/content";
 import {DatabasesPage} from "src/services/databases/console/databases";
 import {FilesPage} from "src/services/files/console/files";
@@ -17,6 +18,8 @@ import {Tables} from "src/services/tables/console/tables";
 
 export interface Page {
   readonly element: HTMLElement;
+  /** What the first page says of the service. */
+  readonly clients?: Client[];
   /** Called at the start and whenever the URL changes. `place` is the rest of the URL after `#name/`. */
   show?(shown: boolean, place: string): void;
   /** Called when the node pushes the schema. */
@@ -25,13 +28,10 @@ export interface Page {
   setView?(view: View): void;
 }
 
-export interface PageLink {
+export interface PageEntry {
   /** The page's URL is `#name`. */
   name: string;
   label: string;
-}
-
-interface PageEntry extends PageLink {
   page: Page;
   /** The CSS class of the page's `main` element. */
   mainClass?: string;
@@ -42,15 +42,15 @@ declare const builtServices: string;
 
 /** Each service has the name and the place that it has in the manual. `complain` shows an error in the console's banner. */
 export function makePages(complain: (text: string | undefined) => void): PageEntry[] {
-  const links = new Map<string, PageLink>();
+  const services = new Map<string, PageEntry>();
   const ifBuilt = (service: string, make: () => Page, more: Partial<PageEntry> = {}): PageEntry[] => {
     if (!builtServices.split(",").includes(service)) return [];
     const entry = {name: service, label: service[0]!.toUpperCase() + service.slice(1), page: make(), ...more};
-    links.set(service, entry);
+    services.set(service, entry);
     return [entry];
   };
   return [
-    {name: "start", label: "Start", page: new StartPage(links)},
+    {name: "start", label: "Start", page: new StartPage(services)},
     ...ifBuilt("databases", () => new DatabasesPage(complain)),
     ...ifBuilt("keys", () => new KeysPage(complain)),
     ...ifBuilt("log", () => new LogPage(complain)),

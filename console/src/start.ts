@@ -1,9 +1,9 @@
 // The first page: each service with the systems that it stands for, their addresses, and lines that connect.
-import {clients, type Client, type Endpoint} from "./clients";
+import type {Client, Endpoint} from "./clients";
 import {h, rows, say, table} from "./dom";
 import {get, Poll} from "./live";
 import {short, type View} from "./model";
-import type {Page, PageLink} from "./pages";
+import type {Page, PageEntry} from "./pages";
 import {trafficOfCluster} from "./services";
 
 const everyMs = 10_000, copiedMs = 1500;
@@ -59,8 +59,8 @@ export class StartPage implements Page {
   private status?: Status;
   private view?: View;
 
-  /** `links`: by service, of those that the program has. */
-  constructor(private readonly links: Map<string, PageLink>) {}
+  /** `services`: the pages of those that the program has, by their names. */
+  constructor(private readonly services: Map<string, PageEntry>) {}
 
   show(shown: boolean): void {
     this.poll.show(shown);
@@ -75,20 +75,20 @@ export class StartPage implements Page {
     const {status, view} = this;
     if (!status || !view) return;
     say(this.advice, advice(status));
-    const built = clients.filter(({service}) => this.links.has(service));
-    const items = built.map((client, i) => ({name: client.system, client, isFirst: built[i - 1]?.service !== client.service}));
-    rows(this.body, items, "", ({client, isFirst}) => this.cells(client, isFirst, status, view));
+    const items = [...this.services].flatMap(([service, {page}]) =>
+      (page.clients ?? []).map((client, i) => ({name: client.system, service, client, isFirst: i === 0})));
+    rows(this.body, items, "", ({service, client, isFirst}) => this.cells(service, client, isFirst, status, view));
     items.forEach(({isFirst}, i) => this.body.children[i]!.classList.toggle("further", !isFirst));
   }
 
-  private cells(client: Client, isFirst: boolean, status: Status, view: View): (string | HTMLElement)[] {
-    const {name, label} = this.links.get(client.service)!;
-    const isOn = client.service in view.leaderless;
+  private cells(service: string, client: Client, isFirst: boolean, status: Status, view: View): (string | HTMLElement)[] {
+    const {name, label} = this.services.get(service)!;
+    const isOn = service in view.leaderless;
     const at = isOn ? endpointOf(status, client.port) : undefined;
     const onclick = (event: Event) => void copy(event.currentTarget as HTMLElement);
     return [isFirst ? h("a", {href: `#${name}`}, label) : "", client.system, at?.address ?? "off",
             at ? h("code", {}, client.line(at)) : "",
             at ? h("button", {type: "button", "aria-label": `Copy the line for ${client.system}`, onclick}, "Copy") : "",
-            isFirst && isOn ? short(trafficOfCluster(view, client.service).requests_s) : ""];
+            isFirst && isOn ? short(trafficOfCluster(view, service).requests_s) : ""];
   }
 }

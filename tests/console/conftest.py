@@ -76,6 +76,8 @@ class Page:
             "features": [{"name": "prefers-color-scheme", "value": name}]})
 
     def picture(self, path):
+        self.driver.execute_script("""
+            for (const each of document.getAnimations()) if (each.effect.getComputedTiming().endTime < Infinity) each.finish()""")
         shot = self.driver.execute_cdp_cmd("Page.captureScreenshot", {"format": "png"})
         pathlib.Path(path).write_bytes(base64.b64decode(shot["data"]))
 

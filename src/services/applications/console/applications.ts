@@ -1,4 +1,5 @@
 // Applications: where each runs, its tree of processes with their mailboxes, and its latest lines.
+import {clients} from "./clients";
 import {asked, confirmed, facts, h, rows, say, table, time} from "console/src/dom";
 import {get, Poll, post} from "console/src/live";
 
@@ -41,6 +42,7 @@ function tree(all: Process[], level: Process[]): HTMLElement {
 }
 
 export class ApplicationsPage {
+  readonly clients = clients;
   readonly element: HTMLElement;
   private readonly note = h("p", {class: "note bad", role: "status"});
   private readonly applications = h("tbody");

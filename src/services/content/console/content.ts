@@ -1,4 +1,5 @@
 // Content of IPFS: names with their versions, pins and peers; committing a path, pinning a CID, and connecting a peer.
+import {clients} from "./clients";
 import {confirmed, decoded, h, rows, say, table, time} from "console/src/dom";
 import {Poll, post} from "console/src/live";
 import {bytes, count} from "console/src/model";
@@ -41,6 +42,7 @@ function panel(label: string, ...children: HTMLElement[]): HTMLElement {
 }
 
 export class ContentPage {
+  readonly clients = clients;
   readonly element: HTMLElement;
   private readonly note = h("p", {class: "note bad", role: "status"});
   private readonly totals = h("p", {class: "hint"});

@@ -1,4 +1,5 @@
 // PostgreSQL's instances, databases and queries; switching over, cancelling a query, and creating a database.
+import {clients} from "./clients";
 import {confirmed, decoded, facts, h, options, replace, rows, say, table, time} from "console/src/dom";
 import {Poll, post} from "console/src/live";
 import {bytes, duration, milliseconds, short} from "console/src/model";
@@ -68,6 +69,7 @@ function troubleOf(instance: Instance): string {
 }
 
 export class DatabasesPage {
+  readonly clients = clients;
   readonly element: HTMLElement;
   private readonly statusNote = note();
   private readonly change = h("p", {class: "note change", role: "status"});

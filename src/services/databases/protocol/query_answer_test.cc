@@ -27,7 +27,8 @@ TEST(QueryAnswer, HasTheResultsBeforeAnErrorAndWarnsOfAnOpenTransaction) {
   const boost::json::object answer = answer_to(encode_result({"a\xff"}) + error + encode_message('Z', "E"), 10);
   EXPECT_EQ(boost::json::value(answer), boost::json::parse(R"({
     "results": [{"columns": [{"name": "", "type": ""}], "rows": [["a\ufffd"]], "tag": "SELECT 1", "truncated": false}],
-    "notices": [{"state": "01000", "message": "The transaction was left open, and is rolled back.", "hint": "", "position": 0}],
+    "notices": [{"state": "01000", "message": "The transaction was left open, and is rolled back.",
+                 "hint": "", "position": 0}],
     "error": {"state": "42703", "message": "no column: detail", "hint": "", "position": 8}})"));
 }
 

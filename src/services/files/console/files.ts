@@ -1,4 +1,5 @@
 // The files: directories in pages, where copies lie, and simple file operations.
+import {clients} from "./clients";
 import {asked, confirmed, facts, h, put, rows, say, table, time} from "console/src/dom";
 import {Poll, post} from "console/src/live";
 import {bytes, count} from "console/src/model";
@@ -48,6 +49,7 @@ function address(path: string): string {
 }
 
 export class FilesPage {
+  readonly clients = clients;
   readonly element: HTMLElement;
   private readonly crumbs = h("nav", {class: "path", "aria-label": "Path"});
   private readonly note = h("p", {class: "note", role: "status"});

@@ -1,4 +1,5 @@
 // The jobs: their schedules and list, and of one job its phases, tasks, counters, error output and result.
+import {clients} from "./clients";
 import {barChart} from "console/src/bars";
 import {confirmed, facts, h, replace, rows, say, table} from "console/src/dom";
 import {Poll, post} from "console/src/live";
@@ -69,6 +70,7 @@ function result(text: string): HTMLElement {
 }
 
 export class JobsPage {
+  readonly clients = clients;
   readonly element: HTMLElement;
   private readonly note = h("p", {class: "note bad", role: "status"});
   private readonly jobs = h("tbody");

@@ -1,4 +1,5 @@
 // Keys: a browser of Redis's keys, the map of its slots, and a browser of znodes.
+import {clients} from "./clients";
 import {decoded, h, put, say} from "console/src/dom";
 import {KeyBrowser} from "./keys_browser";
 import {askKeys} from "./keys_calls";
@@ -14,6 +15,7 @@ interface Overview {
 }
 
 export class KeysPage {
+  readonly clients = clients;
   readonly element: HTMLElement;
   private readonly note = h("p", {class: "note bad", role: "status"});
   private readonly browser: KeyBrowser;

@@ -1,4 +1,5 @@
 // The chains: Ethereum's as an explorer, and Bitcoin's.
+import {clients} from "./clients";
 import {BitcoinPanel} from "./bitcoin";
 import {brief, describe, link} from "./chain_details";
 import {h, options, put, rows, say, table, time} from "console/src/dom";
@@ -8,6 +9,7 @@ import {Poll} from "console/src/live";
 const everyMs = 1000, blocksShown = 12, transactionsShown = 3;
 
 export class ChainsPage {
+  readonly clients = clients;
   readonly element: HTMLElement;
   private readonly bitcoin: BitcoinPanel;
   private readonly kinds = h("nav", {class: "kinds", "aria-label": "Chains"}, h("a", {href: "#chains"}, "Ethereum"),

@@ -1,4 +1,5 @@
 // Topics and consumer groups of the log: sizes, rates and lag.
+import {clients} from "./clients";
 import {confirmed, h, rows, say, table} from "console/src/dom";
 import {get, Poll, post} from "console/src/live";
 import {bytes, count, short} from "console/src/model";
@@ -22,6 +23,7 @@ interface Report {
 }
 
 export class LogPage {
+  readonly clients = clients;
   readonly element: HTMLElement;
   private readonly overview: HTMLElement;
   private readonly topic = new TopicView();

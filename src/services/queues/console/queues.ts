@@ -1,4 +1,5 @@
 // Queues: their backlogs, rates and consumers, the bindings that lead to them, and their first messages.
+import {clients} from "./clients";
 import {asked, confirmed, h, rows, say, table} from "console/src/dom";
 import {Poll, post} from "console/src/live";
 import {bytes, short} from "console/src/model";
@@ -49,6 +50,7 @@ function jsonUnlessEmpty(value: object): string {
 }
 
 export class QueuesPage {
+  readonly clients = clients;
   readonly element: HTMLElement;
   private readonly note = h("p", {class: "note bad", role: "status"});
   private readonly queues = h("tbody");

@@ -1,4 +1,5 @@
 // Streams: problems, the graph of relations, the chosen relation, and a box for SQL.
+import {clients} from "./clients";
 import {decoded, h, replace, say} from "console/src/dom";
 import {Poll} from "console/src/live";
 import {count} from "console/src/model";
@@ -20,6 +21,7 @@ function problemOf({state, problem, errors}: Relation): string | undefined {
 }
 
 export class StreamsPage {
+  readonly clients = clients;
   private readonly note = h("p", {class: "note bad", role: "status"});
   private readonly problems = h("div", {class: "banner problems", role: "status", hidden: true});
   private readonly graph = new StreamGraph();

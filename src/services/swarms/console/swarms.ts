@@ -1,4 +1,5 @@
 // The cluster's torrents: their pieces, speed and peers; seeding a path, fetching a link, and stopping.
+import {clients} from "./clients";
 import {confirmed, facts, h, put, rows, say, svg, table} from "console/src/dom";
 import {Poll, post} from "console/src/live";
 import {bytes} from "console/src/model";
@@ -55,6 +56,7 @@ function form(submit: () => Promise<void>, ...children: HTMLElement[]): HTMLElem
 }
 
 export class SwarmsPage {
+  readonly clients = clients;
   readonly element: HTMLElement;
   private readonly note = h("p", {class: "note", role: "status"});
   private readonly making = h("span", {class: "hint", role: "status"});

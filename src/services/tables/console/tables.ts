@@ -1,4 +1,5 @@
 // The table browser and the prompt for CQL.
+import {clients} from "./clients";
 import {h, options, put, say} from "console/src/dom";
 import {run, type Answer, type Request} from "console/src/live";
 import {milliseconds, type Keyspace} from "console/src/model";
@@ -12,6 +13,7 @@ function quoted(name: string): string {
 }
 
 export class Tables {
+  readonly clients = clients;
   readonly element: HTMLElement;
   private readonly tree = h("div", {class: "tree"});
   private readonly statement = h("textarea", {id: "statement", rows: 4, spellcheck: "false", autocapitalize: "off",
