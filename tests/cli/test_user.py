@@ -97,6 +97,11 @@ def test_grants_and_what_comes_of_them(guarded):
         done(guarded, "remove", name)
 
 
+def test_a_grant_that_is_meant_for_postgresql_gets_a_warning(guarded):
+    assert "run GRANT in psql" in user(guarded, "grant", "admin", "all", "--on", "database shop").stderr
+    assert user(guarded, "grant", "admin", "all", "--on", "database 3").stderr == ""
+
+
 def test_names_are_taken_as_they_are(guarded):
     odd = 'Ed "quoted" O\'Hara; DROP ROLE admin'
     done(guarded, "add", odd, lines=["pw"])

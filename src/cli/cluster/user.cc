@@ -245,10 +245,19 @@ Result<std::vector<std::string>> grants(const UserOptions& options, bool grant) 
   return statements;
 }
 
+/// The resources of this kind are the numbered databases of keys, and people take them for PostgreSQL's.
+void warn_of_named_database(std::string_view on) {
+  constexpr std::string_view kind = "database ";
+  if (!on.starts_with(kind) || on.substr(kind.size()).find_first_not_of("0123456789*") == on.npos) return;
+  print_error(
+      "this has no effect: the databases of grants are the numbered ones of keys. For PostgreSQL, run GRANT in psql");
+}
+
 Status change_grants(const UserOptions& options, bool grant) {
   TRY(const auto statements, grants(options, grant));
   TRY(const Session session, Session::begin(options));
   for (const std::string& statement : statements) TRY_STATUS(session.run(statement));
+  warn_of_named_database(options.on);
   const std::string what =
       options.role.empty() ? fmt::format("{} on {}", fmt::join(options.permissions, ", "), options.on) : options.role;
   tell(options, grant ? "granted" : "revoked",
