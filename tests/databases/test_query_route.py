@@ -56,7 +56,8 @@ def test_a_table_on_the_wrong_port_gets_a_hint(cluster):
         connection.execute("CREATE TABLE visits (n int)")
         with pytest.raises(psycopg.errors.UndefinedTable, match="HINT: .*PostgreSQL's tables are on port 5432"):
             connection.execute("SELECT * FROM salaries")
-    with pytest.raises(psycopg.errors.UndefinedTable, match=f"HINT: .*connect to port {cluster.nodes[0]['sql']}"):
+    hint = f"HINT: .*connect to port {cluster.nodes[0]['sql']}.* as asterism.visits"
+    with pytest.raises(psycopg.errors.UndefinedTable, match=hint):
         sql(cluster, "SELECT * FROM public.visits", **ADMIN)
     with pytest.raises(psycopg.errors.UndefinedTable) as missing:
         sql(cluster, "SELECT * FROM nowhere", **ADMIN)

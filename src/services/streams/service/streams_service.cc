@@ -80,8 +80,9 @@ class StreamsService final : public Service {
     if (relation.starts_with("public.")) relation.remove_prefix(relation.find('.') + 1);
     if (!flows_.catalog.schema()->by_name.contains(relation)) return "";
     return fmt::format(
-        "The SQL of streams has a relation of this name: connect to port {}, or run asterism db attach DATABASE.",
-        port_);
+        "The SQL of streams has a relation of this name: connect to port {}. After asterism db attach DATABASE, it is "
+        "also here, as asterism.{}.",
+        port_, relation);
   }
 
   /// With less, the node would refuse writes: see DiskRoom. The margin is for what is written meanwhile.
