@@ -48,8 +48,9 @@ Task<Result<std::string>> RedisReplica::request_snapshot(bool follows) {
     CO_TRY(line, co_await link_.next_line());
   }
   if (line.starts_with('$')) co_return line;
-  co_return fail(ErrorCode::unsupported, "Redis refuses {} ({}): allow it, or import a backup as an RDB file",
-                 request[0], line.substr(1));
+  co_return fail(ErrorCode::unsupported,
+                 "Redis refuses {} ({}): allow it, leave out --follow, or import a backup as an RDB file", request[0],
+                 line.substr(1));
 }
 
 Task<Result<Spool>> RedisReplica::fetch_snapshot(bool follows, Progress progress) {
