@@ -13,7 +13,7 @@ SELECT nspname, relname, relkind, pg_get_userbyid(relowner), reltuples::bigint, 
 FROM pg_catalog.pg_class JOIN pg_catalog.pg_namespace space ON space.oid = relnamespace
 WHERE relkind IN ('r', 'p', 'v', 'm', 'f') AND NOT relispartition AND nspname !~ '^pg_' AND nspname <> 'information_schema'
   AND has_any_column_privilege(pg_class.oid, 'SELECT')
-ORDER BY 1, 2`;
+ORDER BY nspname IN ('asterism', 'asterism_foreign'), 1, 2`;
 
 const kinds: Record<string, string> = {r: "table", p: "partitioned table", v: "view", m: "materialized view", f: "foreign table"};
 
@@ -66,12 +66,13 @@ export class DatabaseTables {
     rows(this.tables, items, failure ? "" : "There is no table that you may read.", (item) => {
       const [schema, name, kind, owner, count, size] = item.row as string[];
       const isCounted = Number(count) >= 0;
+      const uncounted = kind === "r" || kind === "m" ? "not analyzed yet" : "";
       const onclick = () => {
         this.prompt.offer(`SELECT * FROM ${item.name} LIMIT 100;`);
         void this.prompt.run();
       };
       return [h("button", {type: "button", onclick}, schema === "public" ? name! : `${schema}.${name}`), kinds[kind!]!, owner!,
-              isCounted ? short(Number(count)) : "", isCounted ? bytes(Number(size)) : ""];
+              isCounted ? short(Number(count)) : uncounted, isCounted ? bytes(Number(size)) : ""];
     });
   }
 }
