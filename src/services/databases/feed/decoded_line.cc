@@ -46,6 +46,13 @@ std::optional<std::string> take_value(std::string_view& text, std::string_view t
   }
 }
 
+std::vector<std::string_view> tables_in(std::string_view list) {
+  std::vector<std::string_view> tables;
+  while (const std::optional<std::string_view> table = take_up_to(list, ", ")) tables.push_back(*table);
+  tables.push_back(list);
+  return tables;
+}
+
 /// Takes the columns of one row.
 std::optional<Bytes> take_key(std::string_view& text, std::span<const std::string> key, bool is_cut) {
   std::vector<std::optional<std::string>> values(key.size());
@@ -75,6 +82,7 @@ DecodedLine DecodedLine::of(std::string_view line) {
   if (take_word(line, "BEGIN ")) return {.begins = static_cast<uint32_t>(parse_unsigned(line).value_or(0))};
   if (!take_word(line, "table ")) return {};
   const std::optional<std::string_view> table = take_up_to(line, ": ");
+  if (table && take_word(line, "TRUNCATE:")) return {.truncated = tables_in(*table)};
   const bool changes_row = take_word(line, "INSERT: ") || take_word(line, "UPDATE: ") || take_word(line, "DELETE: ");
   return table && changes_row ? DecodedLine{.table = *table, .columns = line} : DecodedLine();
 }

@@ -14,8 +14,10 @@ struct DecodedLine {
   std::optional<uint32_t> begins{};
   /// Of "table public.orders: UPDATE: id[integer]:1 …": the table as SQL spells it, and what follows the action.
   std::string_view table{}, columns{};
+  /// Of "table public.orders, public.items: TRUNCATE: …".
+  std::vector<std::string_view> truncated{};
 
-  /// A TRUNCATE and all other lines have neither.
+  /// All other lines have none of these.
   static DecodedLine of(std::string_view line);
 };
 

@@ -15,6 +15,8 @@ TEST(DecodedLine, NamesTransactionsAndTables) {
   EXPECT_EQ(DecodedLine::of("BEGIN 771").begins, 771U);
   EXPECT_EQ(DecodedLine::of(R"(table public."a: INSERT: b": DELETE: id[integer]:1)").table, R"(public."a: INSERT: b")");
   EXPECT_EQ(DecodedLine::of("table public.t: TRUNCATE: (no-flags)").table, "");
+  EXPECT_EQ(DecodedLine::of(R"(table public.t, public."a, b": TRUNCATE: cascade)").truncated,
+            (std::vector<std::string_view>{"public.t", R"(public."a, b")"}));
   EXPECT_EQ(DecodedLine::of("message: transactional: 1 prefix: table public.t: INSERT: id[integer]:1").table, "");
 }
 

@@ -71,12 +71,15 @@ Task<Status> Decoding::decode() {
 
 void Decoding::take_line(std::string_view text, bool is_cut) {
   const DecodedLine line = DecodedLine::of(text);
-  if (!line.begins && line.table.empty()) return;
+  if (!line.begins && line.table.empty() && line.truncated.empty()) return;
   transaction_ = line.begins.value_or(transaction_);
   if (hidden_.empty() || hidden_.back() != transaction_) hidden_.push_back(transaction_);
   work_.wake_all();
   for (Follower* follower : followers_) {
-    if (!contains(follower->table_.parts, line.table)) continue;
+    const auto& parts = follower->table_.parts;
+    // The comparison must begin before the rows of later commits are read.
+    if (std::ranges::find_first_of(line.truncated, parts) != line.truncated.end()) follower->decoded_.add_all();
+    if (!contains(parts, line.table)) continue;
     std::optional<std::vector<Bytes>> keys;
     if (!follower->table_.has_names_in_key) keys = keys_in(line.columns, follower->table_.key, is_cut);
     if (!keys) follower->decoded_.add_all();
