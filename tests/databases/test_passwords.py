@@ -7,7 +7,7 @@ import psycopg
 import pytest
 import requests
 
-from cluster import OTHER_PORT_OFFSET, Cluster, wait_until
+from cluster import OTHER_PORT_OFFSET, Cluster, command, wait_until
 from databases import REPLICA, connect, must, settled, sql
 
 ADMIN = {"user": "admin", "password": "lovelace-1815", "dbname": "postgres"}
@@ -161,3 +161,27 @@ def test_passwords_that_were_ignored_stay_void(tmp_path):
         assert not logs_in(cluster, "demo", "demo") and not logs_in(cluster, "admin", "forgotten")
         sql(cluster, "ALTER ROLE demo PASSWORD 'demo'", **ADMIN)
         assert logs_in(cluster, "demo", "demo")
+
+
+@pytest.mark.long
+def test_standbys_that_a_superuser_has_paused_keep_the_primary_and_still_take_over(tmp_path):
+    with with_logins(tmp_path, 3) as cluster:
+        sql(cluster, "CREATE TABLE loaded (n int)", **ADMIN)
+        primary, *standbys = settled(cluster)
+        check = ["node", "check", cluster.nodes[primary]["name"], "--data", cluster.data]
+        wait_until(lambda: command(*check).returncode == 0, 60, "the clearance", every=0.2)
+        for node in standbys:
+            sql(cluster, "SELECT pg_wal_replay_pause()", node, REPLICA, **ADMIN)
+        sql(cluster, "INSERT INTO loaded SELECT generate_series(1, 150000)", **ADMIN)
+        wait_until(lambda: "is behind with the replay" in command(*check).stdout, 10, "the obstacle", every=0.2)
+        cluster.kill(primary)
+        assert sql(cluster, "SELECT count(*) FROM loaded", standbys[0], **ADMIN) == 150000
+
+
+def test_a_login_that_undoes_nosuperuser_warns(cluster):
+    cql(cluster, "CREATE ROLE chief WITH LOGIN = true AND SUPERUSER = true AND PASSWORD = 'of the cluster'")
+    chief = {"user": "chief", "password": "of the cluster", "dbname": "postgres"}
+    sql(cluster, "SELECT 1", **chief)
+    sql(cluster, "ALTER ROLE chief NOSUPERUSER", **ADMIN)
+    assert sql(cluster, "SHOW is_superuser", **chief) == "on"
+    wait_until(lambda: any('"chief" becomes a superuser' in cluster.log(node) for node in range(3)), 10, "the warning")

@@ -47,6 +47,9 @@ Task<Status> Catalog::prepare(const proto::Login& login, bool keeps_role) {
   if (!has_right_role && has_role && login.is_superuser())
     CO_TRY_STATUS(co_await query(fmt::format(
         "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = {}", in_quotes(login.user(), '\''))));
+  if (!has_right_role && has_role)
+    server_.context.log.warning("PostgreSQL's role {:?} becomes {} superuser at its login, as the cluster's user is{}",
+                                login.user(), login.is_superuser() ? "a" : "no", login.is_superuser() ? "" : " none");
   if (!has_right_role)
     CO_TRY_STATUS(
         co_await query(fmt::format("{} USER {} {}", has_role ? "ALTER" : "CREATE", in_quotes(login.user(), '"'),
@@ -79,10 +82,10 @@ std::string Catalog::prepare_drop(std::string_view database) {
       in_quotes(database, '\''));
 }
 
-Task<Status> Catalog::end_sessions() {
+Task<Status> Catalog::free_replay() {
   CO_TRY_STATUS(
       co_await query("SELECT pg_terminate_backend(pid) FROM pg_stat_activity "
-                     "WHERE usename <> current_user OR datname <> current_database()"));
+                     "WHERE usename <> current_user OR datname <> current_database(); SELECT pg_wal_replay_resume()"));
   co_return Status();
 }
 

@@ -30,8 +30,8 @@ class Catalog {
   Task<Result<Bytes>> run(std::string text, std::string database = {});
   /// Ends its sessions. A missing database is no error.
   Task<Status> drop_database(std::string name);
-  /// Those of clients and of comparisons.
-  Task<Status> end_sessions();
+  /// For a standby: ends the sessions of clients and of comparisons, and a pause of its replay.
+  Task<Status> free_replay();
 
  private:
   Task<Result<TextRow>> query(std::string text, size_t columns = 0);

@@ -149,7 +149,7 @@ Task<Result<Instance>> ServerKeeper::follow_until_elected(ServerRun& run) {
     may_resume_ = run.server.needs_restart();
     if (may_resume_) co_return fail(ErrorCode::wrong_epoch, "the settings have changed");
     // A reader could hold up the replay, and could write after a promotion.
-    (void)co_await with_timeout(end_sessions_limit, run.catalog.end_sessions());
+    (void)co_await with_timeout(end_sessions_limit, run.catalog.free_replay());
     // A server that hangs must not win.
     CO_TRY_STATUS(co_await run.server.connect());
     CO_TRY_STATUS(co_await run.server.until([&] { return !is_open() || run.standby.has_replayed_all(); }));

@@ -23,12 +23,16 @@ namespace {
 constexpr std::string_view replica_port = "postgresql_replica";
 constexpr Duration leave_limit = 10s;
 
-std::optional<NodeData::Lack> lack_in(const Report& server) {
+constexpr uint64_t ready_lag_bytes_max = 4 << 20;
+
+std::optional<NodeData::Lack> lack_in(const Instance& instance, const Report& server) {
   using Lack = NodeData::Lack;
   if (server.role() != Report::PRIMARY && server.role() != Report::STANDBY) {
     if (server.trouble().empty()) return Lack{.what = "is starting a server of PostgreSQL"};
     return Lack{.what = "cannot start a server of PostgreSQL: see asterism db status", .lasts = true};
   }
+  if (server.role() == Report::STANDBY && instance.wal_end() > server.replayed() + ready_lag_bytes_max)
+    return Lack{.what = "is behind with the replay of PostgreSQL's WAL: see asterism db status"};
   // Another node's server would be built from that base backup.
   const Testimony::Verdict verdict = server.on_newest_base().verdict();
   if (verdict == Testimony::CHECKING) return Lack{.what = "is checking PostgreSQL's base backup"};
@@ -127,7 +131,7 @@ class DatabasesService final : public Service, public UserPrograms, public NodeD
     for (const ServerKeeper& keeper : servers_.all()) {
       const Instance& instance = keeper.group().known();
       if (!keeper.group().has_replica() || instance.bases().empty() || instance.is_restoring()) continue;
-      if (std::optional<Lack> lack = lack_in(keeper.report())) found.push_back(std::move(*lack));
+      if (std::optional<Lack> lack = lack_in(instance, keeper.report())) found.push_back(std::move(*lack));
     }
     co_return found;
   }
