@@ -1,11 +1,12 @@
 #include "services/databases/server/overseer.h"
 
+#include "engine/cluster/verdict_watch.h"
 #include "engine/runtime/timeout.h"
 
 namespace asterism::databases {
 
 static constexpr Duration watch_pause = 500ms, report_limit = 1s, primary_silence_max = 2s;
-static constexpr Duration oversight_limit = 4s, switch_poll = 50ms;
+static constexpr Duration oversight_limit = 4s, aside_switch_limit = 15s, switch_poll = 50ms;
 static constexpr uint64_t successor_lag_bytes_max = 16 << 20;
 
 static std::optional<proto::Report> parse_report(const Result<Bytes>& answer) {
@@ -49,6 +50,11 @@ Task<std::optional<proto::Report>> Overseer::report_of(NodeId node, uint32_t num
                                                            RpcPriority::heartbeat));
 }
 
+bool Overseer::steps_aside(NodeId node) const {
+  const std::map<NodeId, NodeVerdict> sick = context_.member.verdict_watch().sick_nodes();
+  return sick.contains(node) && sick.at(node).steps_aside();
+}
+
 /// Only the leader judges, so two nodes with a broken link between them do not depose each other in turn.
 Task<void> Overseer::watch_primary(InstanceGroup& group) {
   Duration silence{0};
@@ -61,7 +67,10 @@ Task<void> Overseer::watch_primary(InstanceGroup& group) {
     if (!primary || !group.is_leader()) continue;
     const Instant asked_at = context_.executor.now();
     const std::optional<proto::Report> report = co_await report_of(primary, group.number);
-    if (report && report->epoch() == epoch) continue;
+    const bool serves = report && report->epoch() == epoch;
+    // A node with a full disk still answers.
+    if (serves && steps_aside(primary)) (void)co_await with_timeout(aside_switch_limit, switch_over(group, {}));
+    if (serves) continue;
     // A longer wait than the limit was a pause of this node.
     silence = silence_before + watch_pause + std::min(report_limit, context_.executor.now() - asked_at);
     if (!report && silence < primary_silence_max) continue;
@@ -123,7 +132,7 @@ Task<Result<NodeId>> Overseer::switch_over(InstanceGroup& group, NodeId target) 
   NodeId successor;
   uint64_t least_lag = successor_lag_bytes_max;
   for (const auto& [node, report] : found.servers) {
-    if (target && node != target) continue;
+    if (target ? node != target : steps_aside(node)) continue;
     if (!report || report->role() != proto::Report::STANDBY || found.lag_bytes(*report) >= least_lag) continue;
     successor = node;
     least_lag = found.lag_bytes(*report);

@@ -44,6 +44,7 @@ class Overseer {
   Task<Result<NodeId>> restart(InstanceGroup& group);
 
  private:
+  bool steps_aside(NodeId node) const;
   Task<void> watch_primary(InstanceGroup& group);
   Task<std::optional<proto::Report>> report_of(NodeId node, uint32_t number);
   Task<Status> end_primary(InstanceGroup& group, const Instance& instance, NodeId successor);
