@@ -7,6 +7,8 @@ import shutil
 import pytest
 import requests
 
+import databases
+import queues
 from cluster import SMALL_DISK_MB, Cluster, command, nodes_agree, wait_until
 from cql import connect, keyspace
 from emergency import CONTENT, Topic, brokers, file_url, must, run, send, upload, wait_for_ok
@@ -99,6 +101,26 @@ def test_a_full_node_may_be_stopped_although_files_lack_their_copy_on_it(small_d
         wait_until(lambda: "files: " in run(cluster, "node", "check", "n2").stdout, 30, "the missing copy to keep n2")
         wait_until(lambda: run(cluster, "node", "check", "n1").returncode == 0, 30, "the clearance of n1")
         must(cluster, "node", "stop", "n1")
+
+
+def test_a_full_node_hands_postgresql_over_and_fails_the_health_checks_of_queues(small_disk):
+    def health(check):
+        return queues.api(cluster, "GET", "health", "checks", check, node=1).status_code
+
+    cluster = Cluster(small_disk.parent / "cluster")
+    with cluster:
+        assert queues.api(cluster, "PUT", "queues", "/", "kept", body={"durable": True}).ok
+    move_n1_to(small_disk, cluster)
+    with cluster:
+        databases.sql(cluster, "CREATE TABLE grown (n int)")
+        databases.settled(cluster)
+        must(cluster, "db", "switchover", "n1")
+        assert health("alarms") == health("node-is-quorum-critical") == 200
+        fill(small_disk / "ballast")
+        wait_until(lambda: [each["node"] for each in databases.instance(cluster)["servers"] if each["role"] == "primary"] in
+                   (["n2"], ["n3"]), 40, "another primary", every=0.5)
+        databases.sql(cluster, "INSERT INTO grown SELECT generate_series(1, 1000)", 1)
+        assert (health("alarms"), health("node-is-quorum-critical"), health("local-alarms")) == (503, 503, 200)
 
 
 def test_others_lead_for_a_node_whose_disk_is_full(small_disk):

@@ -301,7 +301,7 @@ class ManagementCall {
     const bool tests_vhost = is(get, {"aliveness-test", "*"});
     if (!tests_vhost && !is(get, {"health", "checks", "*"}) && !is(get, {"health", "checks", "*", "*"}))
       co_return unknown();
-    const Status healthy = co_await check_health(broker_, tests_vhost ? std::vector<Bytes>{"alarms"} : words_);
+    const Status healthy = co_await check_health(broker_, tests_vhost ? std::vector<Bytes>{"aliveness"} : words_);
     if (!healthy && healthy.error().code == ErrorCode::not_found) co_return fail(healthy.error());
     if (!healthy) {
       const json::object failure{{"status", "failed"}, {"error", "unavailable"}, {"reason", healthy.error().message}};
@@ -329,6 +329,9 @@ class ManagementCall {
     if (is(put, {"vhosts", "*"})) {
       const int status = admin_.topology().vhost(vhost()) ? 204 : 201;
       CO_TRY(const std::optional<Bytes> type, default_queue_type_in(body_));
+      if (const json::value* wanted = body_.if_contains("protected_from_deletion");
+          wanted != nullptr && *wanted == true)
+        broker_.warn_once("a virtual host's protected_from_deletion has no effect");
       AuditedAct act = admin_.audit("ADD VHOST " + vhost());
       CO_TRY_STATUS(act.end(co_await admin_.add_vhost(vhost(), type)));
       co_return without_body(status);

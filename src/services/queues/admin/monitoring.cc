@@ -4,6 +4,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/utf8.h"
+#include "engine/cluster/verdict_watch.h"
 
 namespace asterism::queues {
 
@@ -145,11 +146,16 @@ Task<Status> check_health(Broker& broker, std::vector<Bytes> check) {
     if (!broker.groups.depend_on_this_node()) co_return Status();
     co_return fail(ErrorCode::unavailable, "queues would lose their majority if this node stopped");
   }
-  const bool is_about_disk = kind == "alarms" || kind == "local-alarms";
+  const bool is_about_disk = kind == "alarms" || kind == "local-alarms" || kind == "aliveness";
   if (!is_about_disk && kind != "virtual-hosts" && kind != "is-in-service" && kind != "ready-to-serve-clients")
     co_return fail(ErrorCode::not_found, "the health check '{}' is not part of this management API", kind);
   if (kind != "local-alarms") CO_TRY_STATUS(co_await broker.exchanges.refresh(health_limit));
   if (is_about_disk && broker.groups.lacks_disk()) co_return fail(ErrorCode::unavailable, "the node is low on disk");
+  if (kind != "alarms") co_return Status();
+  const Member& member = broker.context.member;
+  for (const auto& [node, verdict] : member.verdict_watch().sick_nodes())
+    if (verdict.ailment == Ailment::full_disk)
+      co_return fail(ErrorCode::unavailable, "{} is low on disk", member.cluster.name_of(node));
   co_return Status();
 }
 

@@ -2,6 +2,7 @@
 
 #include "engine/base/proto_fields.h"
 #include "engine/base/work.h"
+#include "engine/cluster/verdict_watch.h"
 #include "services/queues/limits.h"
 #include "services/queues/routing/topology.h"
 
@@ -105,8 +106,10 @@ Status QueueGroups::check_home(uint32_t group) const {
 }
 
 bool QueueGroups::depend_on_this_node() const {
-  const auto is_another_that_is_up = [this](NodeId node) {
-    return node != member_.options.self && member_.liveness.up(node);
+  const std::map<NodeId, NodeVerdict> sick = member_.verdict_watch().sick_nodes();
+  const auto is_another_that_is_up = [&](NodeId node) {
+    const bool is_full = sick.contains(node) && sick.at(node).ailment == Ailment::full_disk;
+    return node != member_.options.self && member_.liveness.up(node) && !is_full;
   };
   return std::ranges::any_of(known(), [&](uint32_t group) {
     const GroupInfo* info = member_.cluster.groups().find(id(group));
