@@ -406,6 +406,30 @@ def test_a_sink_gets_no_state_of_a_view_that_is_filled_or_compared(cluster, post
     sql("DROP TABLE bills, payments CASCADE")
 
 
+def test_a_sink_gets_no_mixture_of_the_rows_before_and_after_a_truncate(cluster, postgres, sql):
+    postgres.execute("CREATE TABLE loads (n int PRIMARY KEY, load int); INSERT INTO loads VALUES (0, 0)")
+    sql("""CREATE TABLE loads () WITH (database = 'shop');
+           CREATE MATERIALIZED VIEW mixtures WITH (queue = 'mixtures') AS SELECT min(load), max(load), count(*) FROM loads""")
+    for load in range(1, 5):
+        postgres.execute(f"TRUNCATE loads; INSERT INTO loads SELECT {load} * 10000 + generate_series(1, 2000), {load}")
+        wait_until(lambda: sql("TABLE mixtures") == [(load, load, 2000)], 30, "the new rows")
+    sql("REFRESH MATERIALIZED VIEW mixtures")
+    states = take_messages(cluster, "mixtures")
+    assert states[-1]["max"] == 4 and all(state["min"] == state["max"] for state in states), states
+    sql("DROP TABLE loads CASCADE")
+
+
+def test_a_table_that_cuts_keys_keeps_its_rows_and_one_that_rounds_gets_a_warning(postgres, sql):
+    postgres.execute("CREATE TABLE cut (k varchar(2) PRIMARY KEY, n float8)")
+    sql("CREATE TABLE uncut (k text, n bigint); INSERT INTO uncut VALUES ('ab', 1), ('ab  ', 2)")
+    sql("CREATE MATERIALIZED VIEW cut WITH (database = 'shop', key = 'k') AS TABLE uncut")
+    notices = list(sql.notices)
+    sql("DELETE FROM uncut WHERE n = 2; INSERT INTO uncut VALUES ('z', 3)")
+    wait_until(lambda: postgres.execute("TABLE cut ORDER BY k").fetchall() == [("ab", 1), ("z", 3)], 20, "both rows")
+    assert any("the values of n may be rounded" in notice for notice in notices)
+    sql("DROP TABLE uncut CASCADE")
+
+
 @pytest.mark.parametrize("source", ["plain", "topic", "keys", "file"])
 def test_a_sink_gets_only_the_filled_state_of_each_kind_of_source(cluster, sql, tmp_path, source):
     name, count, pad = f"large_{source}", 6000, "x" * 500

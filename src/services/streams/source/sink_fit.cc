@@ -12,6 +12,8 @@ namespace asterism::streams {
 
 namespace {
 
+constexpr int32_t modifier_header_bytes = 4;
+
 proto::KeyForm key_form(proto::KeyForm::Equality equality, Type type, std::optional<TypeLimit> limit = {}) {
   proto::KeyForm form;
   form.set_equality(equality);
@@ -30,10 +32,10 @@ bool is_kept_apart(Type ours, Type theirs) {
 
 /// The limit to which PostgreSQL rounds the column's values.
 std::optional<TypeLimit> rounding_of(Type type, int32_t modifier) {
-  constexpr int32_t header_bytes = 4, scale_mask = 0x7FF, scale_sign = 0x400, precision_mask = 0xFFFF;
+  constexpr int32_t scale_mask = 0x7FF, scale_sign = 0x400, precision_mask = 0xFFFF;
   if (modifier < 0) return std::nullopt;
   if (type == Type::numeric) {
-    const int32_t size = modifier - header_bytes;
+    const int32_t size = modifier - modifier_header_bytes;
     return TypeLimit{.length = size >> 16, .scale = ((size & scale_mask) ^ scale_sign) - scale_sign};
   }
   const bool has_precision =
@@ -52,6 +54,8 @@ std::optional<proto::KeyForm> database_key_form(Type ours, const FeedShape::Colu
   }
   if (!theirs.keeps_equality) return std::nullopt;
   if (theirs.type == "bpchar") return key_form(proto::KeyForm::TRIMMED, Type::text);
+  if (theirs.type == "varchar" && theirs.modifier >= 0)
+    return key_form(proto::KeyForm::TEXT, Type::text, TypeLimit{.length = theirs.modifier - modifier_header_bytes});
   const bool is_converted = type && ours != *type && (is_array(*type) || ours == Type::jsonb);
   return is_converted ? key_form(proto::KeyForm::TEXT, *type) : proto::KeyForm();
 }
@@ -116,6 +120,39 @@ void fit_padding(const Relation& view, const FeedShape& table, SinkFit& fit) {
   }
 }
 
+/// Whether PostgreSQL may round or cut a value without an error.
+bool may_change(const Column& ours, std::string_view origin, const FeedShape::Column& theirs) {
+  if (theirs.type == "name" || theirs.type == "char") return origin != theirs.type;
+  const std::optional<Type> type = type_named(theirs.type);
+  if (!type) return false;
+  if (origin == "json") return ours.type == Type::jsonb && *type == Type::text;
+  if (*type == Type::float8) return ours.type == Type::int8 || ours.type == Type::numeric;
+  if (*type == Type::float4) return ours.type != Type::float4 && ours.type != Type::int2;
+  if (*type == Type::date) return is_timestamp(ours.type);
+  const std::optional<TypeLimit> limit = rounding_of(*type, theirs.modifier);
+  if (!limit || is_integer(ours.type)) return false;
+  return !ours.limit ||
+         (*type == Type::numeric ? ours.limit->scale > limit->scale : ours.limit->length > limit->length);
+}
+
+void fit_values(const Relation& view, const FeedShape& table, SinkFit& fit) {
+  for (uint32_t place = 0; place < view.columns.size() && fit.doubt.empty(); ++place) {
+    const Column& ours = view.columns[place];
+    const FeedShape::Column* theirs = table.column(ours.name);
+    if (theirs != nullptr && may_change(ours, origin_type(view, place), *theirs))
+      fit.doubt = fmt::format("the values of {} may be rounded, cut or spelled anew in the table's column of type {}",
+                              ours.name, theirs->type);
+  }
+}
+
+/// A varchar(n) cuts only blanks, and only of longer values. That is no reason to warn of each earlier view.
+std::vector<proto::KeyForm> without_cut_blanks(std::vector<proto::KeyForm> forms) {
+  for (proto::KeyForm& form : forms)
+    if (form.equality() == proto::KeyForm::TEXT && form.target().has_length()) form.Clear();
+  drop_exact_forms(forms);
+  return forms;
+}
+
 /// The value as the target's column holds it. None if the column does not take it.
 std::optional<Value> in_target(const proto::Column& target, Type type, const Value& value) {
   const auto wanted = static_cast<Type>(target.type());
@@ -153,7 +190,8 @@ void SinkFit::apply_to(proto::Sink& sink) const {
 std::string SinkFit::warning_for(const proto::Sink& sink) const {
   if (obstacle) return obstacle->message;
   const auto bytes_of = [](const proto::KeyForm& form) { return form.SerializeAsString(); };
-  if (!std::ranges::equal(key_forms, sink.key_forms(), {}, bytes_of, bytes_of))
+  const auto stored = without_cut_blanks({sink.key_forms().begin(), sink.key_forms().end()});
+  if (!std::ranges::equal(without_cut_blanks(key_forms), stored, {}, bytes_of, bytes_of))
     return "its table holds other keys equal than the view does, and may lose rows; create the view again";
   if (!std::ranges::includes(sink.text_columns(), text_columns))
     return "it writes the JSON value null as SQL's null; create the view again";
@@ -166,6 +204,7 @@ SinkFit fit_database_sink(const Relation& view, const proto::Sink& sink, const F
   if (!view.only_appends) fit_key(view, sink, table, fit);
   fit_documents(view, table, fit);
   fit_padding(view, table, fit);
+  fit_values(view, table, fit);
   return fit;
 }
 
