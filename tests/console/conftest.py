@@ -61,7 +61,8 @@ class Page:
         """Clicks the first element, or the one with that text, also where the page draws it anew meanwhile."""
         def clicked():
             with contextlib.suppress(StaleElementReferenceException, ElementClickInterceptedException):
-                for element in self.find(selector):
+                # The other tabs' pages are in the document too, and may have such an element.
+                for element in self.find(f":is({selector}):not(main[hidden] *)"):
                     if text is None or element.text == text:
                         element.click()
                         return True

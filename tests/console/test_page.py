@@ -114,14 +114,14 @@ def test_the_prompt_shows_rows_pages_and_where_an_error_is(page, shop):
     page.click(".tree details details summary", "orders")
     assert "partition key" in page.text(".tree")
     page.press("Show rows of shop.orders")
-    wait_until(lambda: "100 rows so far" in page.text(".note"), 20, "the first page")
-    page.find("button.more")[0].click()
-    wait_until(lambda: page.text(".note").startswith("160 rows"), 20, "the second page")
+    wait_until(lambda: "100 rows so far" in page.text(".tables-page .note"), 20, "the first page")
+    page.click("button.more")
+    wait_until(lambda: page.text(".tables-page .note").startswith("160 rows"), 20, "the second page")
     statement = page.find("#statement")[0]
     statement.clear()
     statement.send_keys("SELECT *\n  FORM shop.orders")
     statement.send_keys(Keys.CONTROL, Keys.ENTER)
-    wait_until(lambda: "SyntaxError at line 2, column 3" in page.text(".note"), 20, "the error")
+    wait_until(lambda: "SyntaxError at line 2, column 3" in page.text(".tables-page .note"), 20, "the error")
     assert page.text("pre.where") == "  FORM shop.orders\n  ^"
     Select(page.find("#prompt-keyspace")[0]).select_by_value("shop")
     Select(page.find("#consistency")[0]).select_by_value("ALL")
@@ -145,12 +145,12 @@ def test_the_prompt_runs_statements_in_turn_up_to_an_error(page, shop):
                         "USE turns; CREATE TABLE t (k text PRIMARY KEY); -- it's a comment; still\n"
                         "BEGIN BATCH INSERT INTO t (k) VALUES ('a;''b'); APPLY BATCH;; SELECT * FROM t; /* ; */",
                         Keys.CONTROL, Keys.ENTER)
-    wait_until(lambda: page.text(".note").startswith("Statement 5 of 5: 1 row"), 20, "the last answer")
+    wait_until(lambda: page.text(".tables-page .note").startswith("Statement 5 of 5: 1 row"), 20, "the last answer")
     assert page.texts(".result td") == ["a;'b"]
     page.open(*at(shop), "/#tables")
     assert len(page.find(".tree > details")) == 2 and not page.find(".tree details[open]")
     page.find("#statement")[0].send_keys("DROP KEYSPACE turns;\nUSE shop; SELEC 1; DROP KEYSPACE shop", Keys.CONTROL, Keys.ENTER)
-    wait_until(lambda: "Statement 3 of 4: SyntaxError at line 2, column 11" in page.text(".note"), 20, "the error")
+    wait_until(lambda: "Statement 3 of 4: SyntaxError at line 2, column 11" in page.text(".tables-page .note"), 20, "the error")
     assert page.text("pre.where") == "USE shop; SELEC 1\n          ^"
     wait_until(lambda: page.attributes(".tree > details", "data-key") == ["shop"], 20, "one keyspace")
 
