@@ -91,6 +91,17 @@ def test_a_replica_is_stale_unless_its_lag_is_bounded(cluster):
             cluster.rejoin(standby)
 
 
+def test_a_reader_with_a_bounded_lag_does_not_wait_for_an_open_transaction(cluster):
+    """The server flushes such WAL up to the end of a page, within a record."""
+    standby = settled(cluster)[1]
+    with connect(cluster) as writer, connect(cluster, standby, REPLICA, options="-c asterism.max_lag_ms=0") as fresh:
+        writer.execute("BEGIN")
+        for _ in range(3):
+            end, = writer.execute("SELECT pg_logical_emit_message(true, '', repeat('x', 2 << 20))").fetchone()
+            wait_until(lambda: sql(cluster, f"SELECT '{end}' - pg_current_wal_flush_lsn() < 8192"), 20, "the flush")
+            assert fresh.execute("SELECT pg_is_in_recovery()").fetchone() == (True,)
+
+
 def test_a_switchover_goes_to_the_named_node(cluster):
     target = settled(cluster)[2]
     sql(cluster, "CREATE TABLE kept AS SELECT 7")

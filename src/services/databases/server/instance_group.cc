@@ -107,6 +107,12 @@ const Instance& InstanceGroup::known() const {
   return machine ? machine->instance() : Instance::default_instance();
 }
 
+bool InstanceGroup::has_wal_of(const Instance& fetched) const {
+  const auto progress = [](const Instance& of) { return std::pair(latest_timeline(of), of.wal_end()); };
+  const Instance& own = known();
+  return own.generation() == fetched.generation() && !own.bases().empty() && progress(own) >= progress(fetched);
+}
+
 const OrderedMap& InstanceGroup::map() const {
   const auto machine = std::static_pointer_cast<InstanceMachine>(groups_.machine(number));
   if (!machine) return no_map_;

@@ -48,6 +48,8 @@ class InstanceGroup {
   bool has_replica() const { return groups_.machine(number) != nullptr; }
   const Instance& known() const;
   const OrderedMap& map() const;
+  /// Whether the replica has all whole records of the WAL that the group had in that state.
+  bool has_wal_of(const Instance& fetched) const;
 
   const uint32_t number;
   /// Woken when the replica has changed, and whenever anything changes for which this node's server may wait.

@@ -23,11 +23,7 @@ Task<bool> Standby::try_to_resume() {
   const Result<Instance> latest = co_await group_.fetch(resume_limit);
   if (!latest || latest->bases().empty()) co_return false;
   // After a restart the replica applies again what the folder has already.
-  const auto has_caught_up = [&] {
-    const Instance& known = group_.known();
-    const bool has_data = known.generation() == latest->generation() && !known.bases().empty();
-    return has_data && (known.wal_end() >= latest->wal_end() || latest_timeline(known) > latest_timeline(*latest));
-  };
+  const auto has_caught_up = [&] { return group_.has_wal_of(*latest); };
   if (!co_await with_timeout(resume_limit, server_.until(has_caught_up))) co_return false;
   generation_ = latest->generation();
   resumes_ = (co_await server_.run(script::resume, {origin()})).has_value();
@@ -44,8 +40,7 @@ Task<Status> Standby::start() {
   CO_TRY(auto listener, server_.listen(sender_socket));
   sending_.spawn(accept_all(std::move(listener)));
   CO_TRY_STATUS(co_await server_.start());
-  // The WAL may end within a record.
-  co_return co_await server_.until([&] { return replayed_ >= instance.wal_end() || has_replayed_all(); });
+  co_return co_await server_.until([&] { return has_replayed(instance); });
 }
 
 Task<Status> Standby::unpack(proto::Base base) {
@@ -63,13 +58,17 @@ bool Standby::has_replayed_all() const {
   return check_source() && is_behind_last_record(group_.map(), group_.known(), replayed_).value_or(false);
 }
 
+/// The WAL may end within a record for long, while a transaction is open.
+bool Standby::has_replayed(const Instance& fetched) const {
+  return replayed_ >= fetched.wal_end() || (group_.has_wal_of(fetched) && has_replayed_all());
+}
+
 Task<Status> Standby::catch_up(Duration max_lag) {
   const Instant asked_at = server_.context.executor.now();
   if (current_at_ && *current_at_ + max_lag > asked_at) co_return Status();
   CO_TRY(const Instance latest, co_await group_.fetch(catch_up_limit));
   if (latest.generation() != generation_) co_return fail(ErrorCode::wrong_epoch, "the databases were replaced");
-  CO_TRY_STATUS(
-      co_await with_deadline(asked_at + catch_up_limit, server_.until([&] { return replayed_ >= latest.wal_end(); })));
+  CO_TRY_STATUS(co_await with_deadline(asked_at + catch_up_limit, server_.until([&] { return has_replayed(latest); })));
   current_at_ = asked_at;
   co_return Status();
 }
@@ -142,14 +141,34 @@ Task<void> Standby::send_timeline(Link& link, uint32_t timeline, uint64_t positi
   (void)co_await link.send(encode_message(wire::backend::copy_done));
 }
 
-/// Empty at the end of a timeline that has a successor.
+/// The end of a whole record behind the position, or else of the last one. UINT64_MAX if that is unknown.
+Task<uint64_t> Standby::find_whole_end(uint64_t position) {
+  // Only the server can tell where a first record begins.
+  if (replayed_ == 0) co_return UINT64_MAX;
+  for (; check_source(); co_await yield_now()) {
+    const Instance& instance = group_.known();
+    const uint64_t timeline_start = instance.switches().empty() ? 0 : *instance.switches().rbegin();
+    const uint64_t from = std::max({whole_end_, replayed_, timeline_start});
+    if (from > position) co_return from;
+    const Result<uint64_t> end = skip_whole_records(group_.map(), instance, from);
+    if (!end) break;
+    whole_end_ = *end;
+    if (*end == from || *end > position) co_return *end;
+  }
+  co_return UINT64_MAX;
+}
+
+/// Empty at the end of a timeline that has a successor. It withholds the beginning of a record until the group has its
+/// end: a failover would drop that part, and the server would wait for the rest for ever.
 Task<Result<Bytes>> Standby::next_wal(uint32_t timeline, uint64_t position) {
   while (true) {
+    const uint64_t whole_end = co_await find_whole_end(position);
     CO_TRY_STATUS(check_source());
     const Instance& instance = group_.known();
     if (timeline > latest_timeline(instance) || position > timeline_end(instance, timeline))
       co_return fail(ErrorCode::wrong_epoch, "the standby has a part of a record that a failover has dropped");
-    if (position < timeline_end(instance, timeline)) co_return read_wal_for_standby(group_.map(), instance, position);
+    if (position < std::min(whole_end, timeline_end(instance, timeline)))
+      co_return read_wal_for_standby(group_.map(), instance, position, whole_end);
     if (timeline < latest_timeline(instance)) co_return Bytes();
     co_await group_.changed.wait();
   }

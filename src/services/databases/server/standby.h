@@ -30,12 +30,15 @@ class Standby {
   Result<Bytes> answer(const ReplicationCommand& command) const;
   Task<void> send_timeline(Link& link, uint32_t timeline, uint64_t position);
   Task<Result<Bytes>> next_wal(uint32_t timeline, uint64_t position);
+  Task<uint64_t> find_whole_end(uint64_t position);
+  bool has_replayed(const Instance& fetched) const;
 
   Postmaster& server_;
   InstanceGroup& group_;
   bool resumes_ = false;
   uint64_t generation_ = 0;  // of the data that it was built from
   uint64_t replayed_ = 0;
+  uint64_t whole_end_ = 0;             // a record ends here, so no failover drops the WAL before it
   std::optional<Instant> current_at_;  // the server has all that was committed before this time
   TaskGroup sending_;
 };

@@ -15,7 +15,7 @@ constexpr uint64_t base_overdue_bytes_min = 1 << 30, base_overdue_factor = 4;
 /// Of one command `collect`.
 constexpr size_t collected_keys_max = 1024, collected_bytes_max = 2 << 20;
 /// As in PostgreSQL's xlog_internal.h. The first page of a segment has the long header.
-constexpr uint64_t wal_page_bytes = 8192, short_header_bytes = 24, long_header_bytes = 40;
+constexpr uint64_t wal_page_bytes = 8192, short_header_bytes = 24, long_header_bytes = 40, wal_alignment = 8;
 
 /// A run of WAL is stored under the position of its end, and the time of its commit follows in the key.
 Bytes wal_key(uint64_t generation, uint32_t timeline, uint64_t end) {
@@ -60,6 +60,20 @@ Bytes key_holding(const Instance& instance, uint64_t position) {
 uint64_t behind_page_header(const Instance& instance, uint64_t position) {
   if (position % instance.origin().segment_bytes() == 0) return position + long_header_bytes;
   return position % wal_page_bytes == 0 ? position + short_header_bytes : position;
+}
+
+uint64_t round_up(uint64_t position, uint64_t unit) { return (position + unit - 1) / unit * unit; }
+
+/// Without its padding. None if the WAL ends within the record.
+std::optional<uint64_t> end_of_record(const Instance& instance, uint64_t position, uint64_t length) {
+  while (length > 0 && position <= instance.wal_end()) {
+    position = behind_page_header(instance, position);
+    const uint64_t on_page = std::min(length, wal_page_bytes - position % wal_page_bytes);
+    position += on_page;
+    length -= on_page;
+  }
+  if (position > instance.wal_end()) return std::nullopt;
+  return position;
 }
 
 void set_primary(Instance& instance, uint32_t primary, uint32_t successor) {
@@ -370,9 +384,9 @@ Result<Bytes> read_wal(const OrderedMap& map, const Instance& instance, uint64_t
   return wal;
 }
 
-Result<Bytes> read_wal_for_standby(const OrderedMap& map, const Instance& instance, uint64_t position) {
+Result<Bytes> read_wal_for_standby(const OrderedMap& map, const Instance& instance, uint64_t position, uint64_t until) {
   static_assert(piece_bytes % wal_page_bytes == 0);
-  return read_wal(map, instance, position, piece_bytes - position % wal_page_bytes);
+  return read_wal(map, instance, position, std::min(piece_bytes - position % wal_page_bytes, until - position));
 }
 
 Result<bool> is_behind_last_record(const OrderedMap& map, const Instance& instance, uint64_t position) {
@@ -381,13 +395,23 @@ Result<bool> is_behind_last_record(const OrderedMap& map, const Instance& instan
   position = behind_page_header(instance, position);
   if (position + sizeof(uint32_t) > instance.wal_end()) return true;
   TRY(const Bytes length, read_wal(map, instance, position, sizeof(uint32_t)));
-  for (uint64_t left = ByteReader(length).u32_le(); left > 0 && position <= instance.wal_end();) {
-    position = behind_page_header(instance, position);
-    const uint64_t on_page = std::min(left, wal_page_bytes - position % wal_page_bytes);
-    position += on_page;
-    left -= on_page;
+  return !end_of_record(instance, position, ByteReader(length).u32_le());
+}
+
+Result<uint64_t> skip_whole_records(const OrderedMap& map, const Instance& instance, uint64_t position) {
+  if (position >= instance.wal_end()) return position;
+  const uint64_t first = position;
+  TRY(const Bytes wal, read_wal(map, instance, first, piece_bytes));
+  while (true) {
+    const uint64_t start = behind_page_header(instance, position);
+    if (start + sizeof(uint32_t) > first + wal.size()) return position;
+    const uint32_t length = ByteReader(BytesView(wal).substr(start - first)).u32_le();
+    // Zeros fill the segment behind a record that switches to the next one.
+    if (length == 0) return round_up(start, instance.origin().segment_bytes());
+    const std::optional<uint64_t> end = end_of_record(instance, start, length);
+    if (!end) return position;
+    position = round_up(*end, wal_alignment);
   }
-  return position > instance.wal_end();
 }
 
 Result<Bytes> read_piece(const OrderedMap& map, uint64_t base, uint64_t number) {

@@ -42,13 +42,18 @@ bool is_base_due(const Instance& instance);
 /// Whether it has grown so long that another one should count even without a confirmation.
 bool is_base_overdue(const Instance& instance);
 
-/// Up to piece_bytes that end where PostgreSQL's sender would end them: with a page, a timeline or the WAL. A standby
-/// takes any other end for that of a record, and may never get past it. Errors: not_found.
-Result<Bytes> read_wal_for_standby(const OrderedMap& map, const Instance& instance, uint64_t position);
+/// Up to piece_bytes that end where PostgreSQL's sender would end them: with a page, a timeline, the WAL, or `until`,
+/// which is a record's end. A standby takes any other end for that of a record, and may never get past it. Errors:
+/// not_found.
+Result<Bytes> read_wal_for_standby(const OrderedMap& map, const Instance& instance, uint64_t position,
+                                   uint64_t until = UINT64_MAX);
 /// At least one byte, and all of one timeline. Errors: not_found.
 Result<Bytes> read_wal(const OrderedMap& map, const Instance& instance, uint64_t position, size_t bytes_max);
 /// Whether no whole record follows the position, at which a record ends. Errors: not_found.
 Result<bool> is_behind_last_record(const OrderedMap& map, const Instance& instance, uint64_t position);
+/// The end of the whole records that begin within piece_bytes behind the position, at which a record ends. Its padding
+/// may lie behind the WAL. Errors: not_found.
+Result<uint64_t> skip_whole_records(const OrderedMap& map, const Instance& instance, uint64_t position);
 /// Errors: not_found.
 Result<Bytes> read_piece(const OrderedMap& map, uint64_t base, uint64_t number);
 

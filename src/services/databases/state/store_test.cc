@@ -166,6 +166,21 @@ TEST_F(Store, TheHeadersOfPagesAreNoPartOfARecord) {
   EXPECT_FALSE(is_behind_last_record(map, instance(), segment).value());
 }
 
+TEST_F(Store, OnlyWholeRecordsAreSkipped) {
+  ASSERT_TRUE(append(first_record, record(32, 'a') + record(29, 'b') + Bytes(3, '\0') + record(9000, 'c')));
+  EXPECT_EQ(skip_whole_records(map, instance(), segment).value(), first_record + 64);
+  EXPECT_EQ(skip_whole_records(map, instance(), first_record + 64).value(), first_record + 64);
+  EXPECT_EQ(read_wal_for_standby(map, instance(), first_record, first_record + 64)->size(), 64);
+  // The last record crosses the header of a page.
+  ASSERT_TRUE(append(instance().wal_end(), Bytes(24, 'c')));
+  EXPECT_EQ(skip_whole_records(map, instance(), segment).value(), instance().wal_end());
+}
+
+TEST_F(Store, TheZerosBehindASwitchAreSkipped) {
+  ASSERT_TRUE(append(first_record, record(24, 's') + Bytes(100, '\0')));
+  EXPECT_EQ(skip_whole_records(map, instance(), segment).value(), 2 * segment);
+}
+
 TEST_F(Store, ATimelineMayBeginAtTheNextSegment) {
   EXPECT_FALSE(append(3 * segment, "new", true));
   ASSERT_TRUE(append(2 * segment, "new", true));
