@@ -150,9 +150,10 @@ Result<WalData> WalData::decode(BytesView body) {
   const uint8_t kind = in.u8();
   if (kind == keepalive_kind) return WalData();
   const uint64_t position = in.u64_be();
-  in.raw(2 * sizeof(uint64_t));  // the sender's end and time
+  const uint64_t sender_end = in.u64_be();
+  in.raw(sizeof(uint64_t));  // the sender's time
   if (kind != wal_data_kind || in.failed()) return fail(ErrorCode::invalid_argument, "a malformed message of WAL");
-  return WalData{.position = position, .wal = in.rest()};
+  return WalData{.position = position, .wal = in.rest(), .sender_end = sender_end};
 }
 
 Bytes encode_progress(uint64_t position, bool wants_reply) {

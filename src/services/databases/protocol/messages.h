@@ -51,7 +51,8 @@ struct ReplicationCommand {
 
 struct WalData {
   uint64_t position = 0;
-  BytesView wal{};  // empty in a keepalive
+  BytesView wal{};          // empty in a keepalive
+  uint64_t sender_end = 0;  // of the WAL that the sender has; encode() gives that of `wal`
 
   Bytes encode() const;
   static Result<WalData> decode(BytesView body);

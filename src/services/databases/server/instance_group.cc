@@ -48,6 +48,11 @@ class InstanceMachine final : public GroupMachine {
   Instance instance_;
 };
 
+Task<Result<Instance>> parse_outcome(Task<Result<Bytes>> proposal) {
+  CO_TRY(const Bytes outcome, co_await std::move(proposal));
+  co_return parse_message<Instance>(outcome);
+}
+
 }  // namespace
 
 std::shared_ptr<GroupMachine> InstanceGroup::make_machine(const GroupMachine::Context& context) {
@@ -67,8 +72,7 @@ bool InstanceGroup::has_majority() const {
 Task<Result<Instance>> InstanceGroup::propose(uint64_t epoch, Command command, Duration limit) {
   command.set_epoch(epoch);
   const Instant deadline = member_.ports.executor.now() + limit;
-  CO_TRY(const Bytes outcome, co_await groups_.propose(number, command.SerializeAsString(), deadline));
-  co_return parse_message<Instance>(outcome);
+  return parse_outcome(groups_.propose(number, command.SerializeAsString(), deadline));
 }
 
 Task<Result<Bytes>> InstanceGroup::ask(proto::Question question, Duration limit) {

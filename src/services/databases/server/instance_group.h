@@ -33,7 +33,7 @@ class InstanceGroup {
   /// Whether most replicas are on nodes that are up.
   bool has_majority() const;
 
-  /// Errors: those of apply_command() and of GroupSet.
+  /// The call queues the command, before the task is awaited. Errors: those of apply_command() and of GroupSet.
   Task<Result<Instance>> propose(uint64_t epoch, Command command, Duration limit);
   /// Deposes the primary of that epoch at once. `successor`: 0 for any standby.
   Task<Result<Instance>> vacate(uint64_t epoch, NodeId successor);

@@ -3,6 +3,7 @@
 #include "engine/runtime/timeout.h"
 #include "services/databases/defects.h"
 #include "services/databases/server/scripts.h"
+#include "services/databases/server/write_throttle.h"
 
 namespace asterism::databases {
 
@@ -18,13 +19,13 @@ Task<Status> Primary::start(Instance claimed) {
   server_.supervise(keep_lease());
   server_.supervise(settle_early_commits());
 
-  auto logged_in = co_await server_.log_in(Postmaster::Use::synchronous_standby);
+  auto logged_in = co_await server_.log_in(Postmaster::Use::replication);
   while (!logged_in) {
     co_await sleep_for(start_poll);
-    logged_in = co_await server_.log_in(Postmaster::Use::synchronous_standby);
+    logged_in = co_await server_.log_in(Postmaster::Use::replication);
   }
   Link& link = **logged_in;
-  CO_TRY_STATUS(co_await link.query("CREATE_REPLICATION_SLOT asterism TEMPORARY PHYSICAL RESERVE_WAL"));
+  CO_TRY_STATUS(co_await link.query("CREATE_REPLICATION_SLOT asterism PHYSICAL RESERVE_WAL"));
   uint64_t position = 0;
   if (is_promoted) {
     CO_TRY(const TextRow history, co_await link.query(fmt::format("TIMELINE_HISTORY {}", timeline), 2));
@@ -32,13 +33,12 @@ Task<Status> Primary::start(Instance claimed) {
   } else {
     CO_TRY(position, co_await begin_data(link));
   }
-  CO_TRY_STATUS(co_await link.query(
-      fmt::format("START_REPLICATION SLOT asterism {} TIMELINE {}", position_text(position), timeline)));
-  server_.supervise(wal_.run(std::move(*logged_in), position, is_promoted));
+  server_.supervise(wal_.run(timeline, position));
 
   CO_TRY_STATUS(co_await await_group());
   if (!is_promoted) CO_TRY_STATUS(co_await bases_.store());
   server_.supervise(bases_.run());
+  server_.supervise(throttle_writers(server_, wal_));
   co_return Status();
 }
 

@@ -142,6 +142,16 @@ exec postgres --listen_addresses= --unix_socket_directories="$PGHOST" \
   --log_error_verbosity=terse --log_line_prefix= --log_checkpoints=off --jit=off
 )sh";
 
+/// Stops the processes whose ids are on a line of its input, until the next line. They may have ended.
+inline constexpr const char* pause_processes = R"sh(
+exec 2>/dev/null
+while read -r ids; do
+  kill -STOP $ids || :
+  read -r _ || :
+  kill -CONT $ids || :
+done
+)sh";
+
 /// A primary may write what the group never commits, so no later server resumes in its folder.
 inline constexpr const char* promote = R"sh(
 rm "$PGHOST/origin"

@@ -13,24 +13,33 @@ class WalReceiver {
   /// As of this primary's latest command.
   Instance instance;
 
-  /// The link must be streaming from the position. Ends only with an error.
-  Task<Status> run(std::unique_ptr<Link> link, uint64_t position, bool begins_timeline);
+  /// The server must have the slot `asterism`. A timeline after the first begins at the position. Ends only with an
+  /// error.
+  Task<Status> run(uint32_t timeline, uint64_t position);
   /// The group has this server's WAL up to here.
   uint64_t committed() const { return committed_; }
-  /// In the epoch of `instance`, which it updates. Renews the lease.
+  /// The server had flushed its WAL up to here when it sent the latest message.
+  uint64_t flushed() const { return flushed_; }
+  /// In the epoch of `instance`, which it updates. Renews the lease. Commands take effect in the order of the calls.
   Task<Status> propose(Command command);
 
  private:
-  Task<Result<Bytes>> receive_wal(uint64_t position);
+  Task<Status> await_outcome(Task<Result<Instance>> proposal, Instant sent_at);
+  Task<Status> keep_receiving(uint32_t timeline);
+  Task<Status> open_stream(uint32_t timeline);
+  Task<Status> receive_stream();
+  Status take_wal(BytesView body);
   Status report_progress(bool wants_reply);
   Task<Status> watch_silence();
 
   Postmaster& server_;
   Gate& gate_;
-  std::unique_ptr<Link> link_;
-  uint64_t committed_ = 0;
+  std::unique_ptr<Link> link_;  // null while no stream is open
+  uint64_t committed_ = 0, received_ = 0, flushed_ = 0;
+  std::vector<Bytes> pieces_;  // that are not proposed yet; the last ends at `received_`
+  WaitQueue pieces_changed_;
   /// None while the group is awaited. It counts ticks, so that a pause of this node is not the server's silence.
-  std::optional<Duration> silence_;
+  std::optional<Duration> silence_ = 0s;
 };
 
 }  // namespace asterism::databases

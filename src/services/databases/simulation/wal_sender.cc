@@ -3,7 +3,7 @@
 namespace asterism::databases::model {
 
 static constexpr size_t message_wal_bytes_max = 128 << 10;
-static constexpr double cut_messages_share = 0.3;
+static constexpr double cut_messages_share = 0.3, ended_senders_share = 0.005;
 
 static Task<void> stream_wal(Server& server, Link& link, uint64_t position) {
   while (true) {
@@ -30,6 +30,7 @@ Task<Status> send_wal(Server& server, Link& link, std::string command, bool is_s
     co_await server.get_processor();
     // The node reports one position as written, flushed and replayed.
     if (is_synchronous) server.confirmed = decode_replayed(progress.body).value();
+    if (server.random.chance(ended_senders_share)) co_return fail(ErrorCode::closed, "a superuser ends the sender");
     server.changed.wake_all();
     const bool wants_reply = progress.body.back() != 0;
     if (wants_reply) CO_TRY_STATUS(link.stream().try_write(encode_message(wire::backend::copy_data, "k")));

@@ -1,0 +1,11 @@
+// Slows the primary's writers to the rate of the group, since each commit waits for all WAL before it.
+#pragma once
+
+#include "services/databases/server/wal_receiver.h"
+
+namespace asterism::databases {
+
+/// Ends only with the server. It costs nothing while the group keeps up.
+Task<Status> throttle_writers(Postmaster& server, const WalReceiver& wal);
+
+}  // namespace asterism::databases
