@@ -121,24 +121,18 @@ def test_the_log_stays_bounded_and_a_failover_may_cut_a_record(cluster):
 
 
 @pytest.mark.long
-def test_a_standby_resumes_in_its_folder_and_a_primary_does_not(cluster):
-    def folder(node):
-        return cluster.data / f"n{node + 1}/data/databases/0/server"
-
+def test_standbys_resume_in_their_folders_when_all_nodes_were_killed(cluster):
     with Load(cluster) as load:
-        for is_rebooted in False, True:
-            primary, rebooted, standby = settled(cluster)
+        for _ in range(2):
+            marks = [cluster.data / f"n{node + 1}/data/databases/0/server/mark" for node in settled(cluster)[1:]]
             load.goes_on()
-            for node in range(3):
-                (folder(node) / "mark").touch()
+            for mark in marks:
+                mark.touch()
             cluster.kill_all()
-            if is_rebooted:
-                origin = folder(rebooted) / "origin"
-                origin.write_text("another-boot " + origin.read_text().split(" ", 1)[1])
             cluster.begin()
             load.goes_on()
             settled(cluster)
-            assert [(folder(node) / "mark").exists() for node in (primary, rebooted, standby)] == [False, not is_rebooted, True]
+            assert all(mark.exists() for mark in marks)
 
 
 @pytest.mark.long

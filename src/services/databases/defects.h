@@ -21,9 +21,11 @@ inline constexpr Defect bound_lag_at_login{"bound_lag_at_login"};
 inline constexpr Defect move_with_sessions{"move_with_sessions"};
 /// A feed tells the keys of a commit that reads do not see yet.
 inline constexpr Defect tell_hidden_changes{"tell_hidden_changes"};
+/// A former primary resumes in its folder, although that has WAL which the group lacks.
+inline constexpr Defect trust_primarys_folder{"trust_primarys_folder"};
 
 inline constexpr Defect all[] = {endless_primary_lease, skip_takeover_wait,      ignore_early_commits,
                                  trust_dead_postmaster, confirm_uncommitted_wal, bound_lag_at_login,
-                                 move_with_sessions,    tell_hidden_changes};
+                                 move_with_sessions,    tell_hidden_changes,     trust_primarys_folder};
 
 }  // namespace asterism::databases::defect

@@ -44,6 +44,12 @@ bool flag_member(const boost::json::object& object, std::string_view name) {
   return object.contains(name) && object.at(name) == true;
 }
 
+std::string server_remark(const boost::json::object& server) {
+  if (flag_member(server, "needs_restart")) return as_typed("new settings wait for asterism db restart");
+  if (server.contains("trouble") || !server.contains("unpacked_percent")) return text_member(server, "trouble");
+  return fmt::format("is built anew: {} % of the base backup is unpacked", integer_member(server, "unpacked_percent"));
+}
+
 void print_instance(const boost::json::object& instance) {
   print_line(fmt::format("{}: PostgreSQL {}", bold(text_member(instance, "name")), text_member(instance, "version")));
   if (instance.contains("restorable_since"))
@@ -58,8 +64,7 @@ void print_instance(const boost::json::object& instance) {
     if (const boost::json::object* server = each.if_object())
       rows.push_back({text_member(*server, "node"), text_member(*server, "role"),
                       std::to_string(integer_member(*server, "sessions")), size_member(*server, "lag_bytes"),
-                      flag_member(*server, "needs_restart") ? as_typed("new settings wait for asterism db restart")
-                                                            : text_member(*server, "trouble")});
+                      server_remark(*server)});
   print_db_rows(rows);
 }
 

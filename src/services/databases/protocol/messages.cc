@@ -102,6 +102,10 @@ Result<uint64_t> parse_position(std::string_view text) {
   return high << 32 | low;
 }
 
+std::string segment_name(uint32_t timeline, uint64_t position, uint64_t segment_bytes) {
+  return fmt::format("{:08X}{:08X}{:08X}", timeline, position >> 32, (position & UINT32_MAX) / segment_bytes);
+}
+
 std::string history_text(std::span<const uint64_t> switches) {
   std::string text;
   for (size_t i = 0; i < switches.size(); ++i)
@@ -154,6 +158,16 @@ Result<WalData> WalData::decode(BytesView body) {
   in.raw(sizeof(uint64_t));  // the sender's time
   if (kind != wal_data_kind || in.failed()) return fail(ErrorCode::invalid_argument, "a malformed message of WAL");
   return WalData{.position = position, .wal = in.rest(), .sender_end = sender_end};
+}
+
+Bytes encode_keepalive() {
+  Bytes body;
+  ByteWriter out(body);
+  out.u8(keepalive_kind);
+  out.u64_be(0);  // the sender's end
+  out.u64_be(0);  // its time
+  out.u8(1);      // it wants a reply
+  return encode_message(wire::backend::copy_data, body);
 }
 
 Bytes encode_progress(uint64_t position, bool wants_reply) {

@@ -34,6 +34,8 @@ Result<uint64_t> parse_unsigned(std::string_view digits, int base = 10);
 /// "1/A0000F8"
 std::string position_text(uint64_t position);
 Result<uint64_t> parse_position(std::string_view text);
+/// The name of the file in pg_wal that has the byte at the position.
+std::string segment_name(uint32_t timeline, uint64_t position, uint64_t segment_bytes);
 /// The history file of the timeline that begins at the last of these positions, and that position in such a file.
 std::string history_text(std::span<const uint64_t> switches);
 Result<uint64_t> parse_last_switch(std::string_view history);
@@ -58,6 +60,8 @@ struct WalData {
   static Result<WalData> decode(BytesView body);
 };
 
+/// Asks a standby for its progress.
+Bytes encode_keepalive();
 /// A standby has written, flushed and replayed the WAL up to this position.
 Bytes encode_progress(uint64_t position, bool wants_reply);
 /// None if the standby's message is about something else.

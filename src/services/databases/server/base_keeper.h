@@ -20,6 +20,7 @@ class BaseKeeper {
   Task<Status> run();
   /// Why no new base backup counts, although one is due. Otherwise empty.
   const std::string& trouble() const { return trouble_; }
+  bool is_damaged() const { return is_damaged_; }
 
  private:
   Task<Result<proto::BaseCheck>> upload();

@@ -7,7 +7,6 @@
 #include "services/databases/server/scripts.h"
 #include "services/databases/settings.h"
 #include "services/databases/state/directory.h"
-#include "services/databases/state/server_settings.h"
 
 namespace asterism::databases {
 
@@ -74,9 +73,10 @@ Task<Status> Postmaster::finish(Program& script) {
   co_return fail(ErrorCode::io, "a program has failed: {}", to_utf8(said));
 }
 
-Task<Status> Postmaster::feed_base(Program& script, proto::Base base) {
+Task<Status> Postmaster::feed_base(Program& script, proto::Base base, std::function<void(uint64_t)> on_progress) {
   Status status;
   for (uint64_t number = 0; number < base.pieces() && status; ++number) {
+    if (on_progress) on_progress(number);
     Result<Bytes> piece = read_piece(group.map(), base.id(), number);
     if (!piece)
       status = fail(piece.error());
@@ -92,6 +92,18 @@ Task<Status> Postmaster::run(const char* script, std::vector<std::string> variab
   co_return co_await finish(*program);
 }
 
+Task<Result<Bytes>> Postmaster::output_of(const char* script, std::vector<std::string> variables) {
+  CO_TRY(const auto program, launch(script, std::move(variables)));
+  Bytes output;
+  while (true) {
+    CO_TRY(const Bytes more, co_await read(*program, ProgramOutput::standard));
+    if (more.empty()) break;
+    output += more;
+  }
+  CO_TRY_STATUS(co_await finish(*program));
+  co_return output;
+}
+
 Task<Status> Postmaster::start() {
   started_with_ = restart_settings(group.known());
   CO_TRY_STATUS(co_await write_settings());
@@ -101,7 +113,7 @@ Task<Status> Postmaster::start() {
 }
 
 Task<Status> Postmaster::write_settings() {
-  settings_file_ = settings_file(group.known());
+  settings_file_ = settings_file(group.known(), duty_);
   return run(script::configure, {"SETTINGS=" + settings_file_});
 }
 
@@ -109,13 +121,18 @@ Task<Status> Postmaster::follow_settings() {
   // Each commit wakes `changed`, which is too often for this comparison.
   constexpr Duration look_pause = 100ms;
   while (true) {
-    const bool has_changed = group.has_replica() && settings_file(group.known()) != settings_file_;
+    const bool has_changed = group.has_replica() && settings_file(group.known(), duty_) != settings_file_;
     if (has_changed)
       CO_TRY_STATUS(co_await write_settings());
     else
       co_await group.changed.wait();
     co_await sleep_for(look_pause);
   }
+}
+
+void Postmaster::set_duty(Duty duty) {
+  duty_ = duty;
+  group.changed.wake_all();
 }
 
 bool Postmaster::needs_restart() const {
@@ -134,6 +151,7 @@ Status Postmaster::read_log() {
   TRY(const Bytes text, server_->take_log());
   if (text.empty()) return {};
   if (!context.defects.has(defect::ignore_early_commits)) early_commits_.scan(text);
+  if (text.starts_with("PANIC") || text.contains("\nPANIC")) has_panicked_ = true;
   BytesView rest = text;
   while (!rest.empty() && logged_lines_.take(context.executor.now(), logged_lines_per_second, logged_lines_at_once)) {
     const BytesView line = rest.substr(0, rest.find('\n'));

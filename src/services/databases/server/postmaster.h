@@ -6,6 +6,7 @@
 #include "front/service/service.h"
 #include "services/databases/server/instance_group.h"
 #include "services/databases/server/link.h"
+#include "services/databases/state/server_settings.h"
 
 namespace asterism::databases {
 
@@ -35,8 +36,9 @@ class Postmaster {
   Result<std::unique_ptr<Program>> launch(const char* script, std::vector<std::string> variables = {});
   static Task<Status> finish(Program& script);
   /// Writes the base backup from this node's replica to the script's input, and closes that. Errors: not_found.
-  Task<Status> feed_base(Program& script, proto::Base base);
+  Task<Status> feed_base(Program& script, proto::Base base, std::function<void(uint64_t pieces)> on_progress = {});
   Task<Status> run(const char* script, std::vector<std::string> variables = {});
+  Task<Result<Bytes>> output_of(const char* script, std::vector<std::string> variables);
 
   /// `socket`: one of scripts.h.
   Result<std::unique_ptr<Listener>> listen(const char* socket) { return programs_.listen(folder_ + socket); }
@@ -44,6 +46,8 @@ class Postmaster {
   Task<Status> start();
   /// Gives the server the instance's settings whenever they change. It must take connections. Ends only with an error.
   Task<Status> follow_settings();
+  /// Takes effect by start() or follow_settings(). The folder's mark must not say `always` for a duty without fsync.
+  void set_duty(Duty duty);
   /// Whether it was started with other settings than it would be now.
   bool needs_restart() const;
   /// The server awaits a start-up packet on the stream.
@@ -55,6 +59,9 @@ class Postmaster {
   /// EarlyCommits::count() of all that the server has logged by now. Fails if the postmaster has died, since commits
   /// then become visible without a warning.
   Result<uint64_t> early_commits();
+
+  /// The server has found that it cannot go on with its files.
+  bool has_panicked() const { return has_panicked_; }
 
   const ServiceContext& context;
   InstanceGroup& group;
@@ -70,6 +77,8 @@ class Postmaster {
   const std::string folder_ = context.disk_path + "/databases/" + std::to_string(group.number);
   std::string settings_file_, started_with_;  // see server_settings.h
   std::string last_words_;                    // for the error of a server that ends
+  Duty duty_ = Duty::standby;
+  bool has_panicked_ = false;
   Status status_;
   std::unique_ptr<ServerProgram> server_;
   EarlyCommits early_commits_;

@@ -76,6 +76,7 @@ Task<Status> Primary::admit_answers() {
   // The answers of one turn of the loop share a ticket, which costs two system calls.
   const uint64_t tickets_before = tickets_;
   co_await yield_now();
+  if (wal_.is_complete()) co_return Status();
   if (tickets_ == tickets_before) {
     CO_TRY(const uint64_t early_commits, server_.early_commits());
     gate_.arrive({.at = server_.context.executor.now(), .early_commits = early_commits});
@@ -84,7 +85,8 @@ Task<Status> Primary::admit_answers() {
   }
   const Gate::Ticket ticket = gate_.latest();
   if (gate_.admits(ticket)) co_return Status();
-  co_return co_await server_.until([&] { return gate_.admits(ticket); });
+  const Status admitted = co_await server_.until([&] { return gate_.admits(ticket) || wal_.is_complete(); });
+  co_return wal_.is_complete() ? Status() : admitted;
 }
 
 Primary::Hold::~Hold() {
@@ -99,6 +101,11 @@ Task<Status> Primary::save_commits(Instant deadline) {
     server_.context.log.warning("PostgreSQL's latest commits with synchronous_commit = off may be lost: {}",
                                 has_majority() ? saved.error().message : "the instance has no majority");
   co_return saved;
+}
+
+Task<Status> Primary::shut_down() {
+  CO_TRY_STATUS(co_await server_.run(script::shut_down));
+  co_return co_await server_.until([this] { return wal_.is_complete(); });
 }
 
 /// Nodes that stop together all ask. The later ones must need no commit, since the first may be gone by then.

@@ -16,6 +16,10 @@ class Primary {
   /// Completes when all answers that were read from the server before the call may go to their clients.
   Task<Status> admit_answers();
   const std::string& trouble() const { return bases_.trouble(); }
+  /// A base backup has shown that the server lacks pages.
+  bool is_damaged() const { return bases_.is_damaged(); }
+  /// As of its latest command.
+  const Instance& instance() const { return wal_.instance; }
 
   /// While one exists, admit_answers() waits, so that no client is told of a further commit.
   class Hold {
@@ -29,9 +33,12 @@ class Primary {
   };
   /// The same until the run ends.
   void hold_for_good() { gate_.hold(); }
+  bool is_held() const { return gate_.is_held(); }
   /// Completes when the group has all commits that were acknowledged before the call, also the asynchronous ones. It
   /// fails at the deadline, or when the group has no majority, and logs that.
   Task<Status> save_commits(Instant deadline);
+  /// Ends all sessions, and completes when the group has the server's last WAL. All answers pass then, also held ones.
+  Task<Status> shut_down();
 
  private:
   Task<Status> save_new_commits();

@@ -71,7 +71,7 @@ exec "$@" >/dev/null
 /// All processes of a server inherit its lock, so this waits for the last one of an earlier server.
 inline constexpr const char* clear = R"sh(
 flock --verbose --wait 30 9
-rm -f "$PGHOST/origin"
+[ ! -e "$PGHOST/origin" ] || { rm "$PGHOST/origin" && sync "$PGHOST"; }
 find "$PGHOST/" -mindepth 1 -delete
 )sh";
 
@@ -106,16 +106,44 @@ flock 9
 mkdir "$PGDATA"
 tar --extract --gzip --touch --directory "$PGDATA"
 : >"$PGDATA/standby.signal"
-echo "$(cat /proc/sys/kernel/random/boot_id) $ORIGIN" >"$PGHOST/origin"
 )sh";
 
-/// Succeeds if the folder is that of a standby which was unpacked with the same $ORIGIN. The server syncs nothing, so
-/// the folder is whole only until the machine restarts.
+/// Writes the file `origin`. The folder of a server without fsync is whole only until the machine restarts. A copy of
+/// the folder, which may have been made while the server ran, has another inode.
+inline constexpr const char* mark = R"sh(
+lasts=synced
+$IS_SYNCED || lasts=$(cat /proc/sys/kernel/random/boot_id)
+echo "$lasts $ORIGIN $(stat -c %i "$PGDATA")" >"$PGHOST/origin"
+sync "$PGHOST/origin" "$PGHOST"
+)sh";
+
+inline constexpr const char* sync_data = "exec initdb --sync-only >&2";
+
+inline constexpr const char* note_checked = R"sh(printf %s "$BASE" >"$PGHOST/checked")sh";
+
+/// Succeeds if the folder is whole and has the same $ORIGIN, and leaves it synced and ready for a standby. Gives what
+/// note_checked has written. The marks of feature level 18 lack the inode. The histories of timelines without WAL are
+/// removed, so that the server asks for the timeline of its last record: see Standby::check_kept_wal().
 inline constexpr const char* resume = R"sh(
 flock --wait 30 9
-[ "$(cat "$PGHOST/origin")" = "$(cat /proc/sys/kernel/random/boot_id) $ORIGIN" ]
-rm -f "$PGDATA/postmaster.pid" "$PGHOST"/.s.PGSQL.*
+boot=$(cat /proc/sys/kernel/random/boot_id)
+own="$ORIGIN $(stat -c %i "$PGDATA")"
+case $(cat "$PGHOST/origin") in
+  "synced $own") ;;
+  "$boot $own" | "$boot $ORIGIN")
+    initdb --sync-only >&2
+    echo "synced $own" >"$PGHOST/origin"
+    sync "$PGHOST/origin" ;;
+  *) exit 1 ;;
+esac
+rm -rf "$PGDATA/postmaster.pid" "$PGHOST"/.s.PGSQL.* "$PGDATA"/pg_replslot/* "$PGDATA/promote"
+: >"$PGDATA/standby.signal"
+cd "$PGDATA/pg_wal"
+ls -r | sed '/^[0-9A-F]\{24\}$/Q' | grep 'history$' | xargs -r rm
+cat "$PGHOST/checked" || :
 )sh";
+
+inline constexpr const char* show_segment = R"sh(exec cat "$PGDATA/pg_wal/$SEGMENT")sh";
 
 /// Replaces what ALTER SYSTEM has set, since that could keep every server from starting.
 inline constexpr const char* configure = R"sh(
@@ -124,7 +152,7 @@ mv "$PGDATA/settings" "$PGDATA/postgresql.auto.conf"
 [ ! -e "$PGDATA/postmaster.pid" ] || pg_ctl reload --silent
 )sh";
 
-/// The server always ends by SIGKILL, so its System V memory is marked for removal as soon as the pid file names it.
+/// The server mostly ends by SIGKILL, so its System V memory is marked for removal as soon as the pid file names it.
 /// docs/internals/databases.md gives the reasons for the settings.
 inline constexpr const char* serve = R"sh(
 flock 9
@@ -137,7 +165,7 @@ exec postgres --listen_addresses= --unix_socket_directories="$PGHOST" \
   --synchronous_standby_names=asterism --primary_conninfo=host=/proc/self/fd/9 --wal_keep_size=16MB \
   --wal_level=logical --max_wal_senders=64 --max_replication_slots=64 --max_slot_wal_keep_size=4GB \
   --wal_sender_timeout=0 --wal_receiver_timeout=0 --wal_receiver_status_interval=1s --wal_retrieve_retry_interval=20ms \
-  --fsync=off --restart_after_crash=off --client_connection_check_interval=1s \
+  --restart_after_crash=off --client_connection_check_interval=1s \
   --lc_messages=C --log_destination=stderr --log_min_messages=warning --log_min_error_statement=panic \
   --log_error_verbosity=terse --log_line_prefix= --log_checkpoints=off --jit=off
 )sh";
@@ -152,10 +180,17 @@ while read -r ids; do
 done
 )sh";
 
-/// A primary may write what the group never commits, so no later server resumes in its folder.
+/// The group may never get the new timeline, and another promotion would have the same number.
 inline constexpr const char* promote = R"sh(
 rm "$PGHOST/origin"
+sync "$PGHOST"
 exec pg_ctl promote --silent --timeout 30
+)sh";
+
+/// The server would wait for the readers of logical slots, which get no answers any more.
+inline constexpr const char* shut_down = R"sh(
+psql -Xqc "SELECT pg_terminate_backend(active_pid) FROM pg_replication_slots WHERE slot_type = 'logical'" >/dev/null
+exec pg_ctl stop --silent --mode fast --no-wait
 )sh";
 
 /// Copies the source's database $DATABASE with owners, grants and settings.

@@ -13,6 +13,7 @@ static constexpr Duration leaders_head_start = 300ms, successors_head_start = 3s
 /// And so much longer for each primary that their node has, which spreads the primaries of several instances.
 static constexpr Duration wait_per_primary = 400ms, primaries_wait_max = 2s;
 static constexpr Duration claim_limit = 5s, end_sessions_limit = 1s, primary_start_limit = 60s, late_start = 60s;
+static constexpr Duration shutdown_limit = 10s;
 
 void ServerKeeper::start() {
   ServerPrograms* programs = server_programs(context_);
@@ -25,7 +26,15 @@ void ServerKeeper::stop() {
   end_run();
 }
 
+Task<Status> ServerKeeper::stop_and_sync() {
+  const std::shared_ptr<ServerRun> run = run_;
+  stop();
+  if (run) CO_TRY_STATUS(co_await run->folder.sync());
+  co_return Status();
+}
+
 Task<void> ServerKeeper::rebuild(Instant deadline) {
+  may_resume_ = false;
   const std::shared_ptr<ServerRun> run = run_;
   if (!run) co_return;
   std::optional<Primary::Hold> hold;
@@ -41,11 +50,17 @@ Task<void> ServerKeeper::rebuild(Instant deadline) {
 Task<Status> ServerKeeper::step_down(uint64_t epoch, NodeId successor, Instant deadline) {
   CO_TRY(const std::shared_ptr<ServerRun> run, serving_as(Report::PRIMARY));
   if (run->epoch != epoch) co_return fail(ErrorCode::unavailable, "the primary has changed");
+  // This server may have the damage of that base backup.
+  for (const auto& [node, testimony] : co_await hear_servers(context_.member, group_))
+    if (node != context_.self && testimony.verdict() == Testimony::OBJECTS) may_resume_ = false;
   const Primary::Hold hold(run->primary);
   // Any other failure is the server's, for which the switchover may be the remedy.
   const bool is_saved = (co_await run->primary.save_commits(deadline)).has_value();
   if (!is_saved && context_.executor.now() >= deadline)
     co_return fail(ErrorCode::timeout, "the primary is still storing its commits");
+  // A server that does not shut down is killed, and may lose its folder.
+  leaving_ = Leaving{.epoch = epoch, .until = context_.executor.now() + shutdown_limit};
+  if (is_saved) (void)co_await with_timeout(shutdown_limit, run->primary.shut_down());
   CO_TRY_STATUS(co_await group_.vacate(epoch, successor));
   // Its lease would let it acknowledge asynchronous commits for another second.
   run->primary.hold_for_good();
@@ -67,16 +82,22 @@ Task<void> ServerKeeper::keep_running(ServerPrograms& programs) {
     run_->server.supervise(become_primary(*run_));
     const Error cause = (co_await run_->server.until([] { return false; })).error();
 
-    const bool is_regular = cause.code == ErrorCode::wrong_epoch;
+    const bool has_stepped_down = run_->epoch != 0 && run_->epoch == leaving_.epoch;
+    const bool has_diverged = cause.code == ErrorCode::corrupt && run_->is_resumed;
+    const bool is_regular = cause.code == ErrorCode::wrong_epoch || has_stepped_down || has_diverged;
     const bool has_failed_to_start = !is_regular && run_->role == Report::STARTING;
+    const bool is_damaged =
+        cause.code == ErrorCode::corrupt || run_->server.has_panicked() || run_->primary.is_damaged();
+    if (has_failed_to_start || is_damaged) may_resume_ = false;
     trouble_ = has_failed_to_start ? "PostgreSQL does not start: " + cause.message : "";
     trouble_generation_ = group_.known().generation();
     failed_starts_ = has_failed_to_start ? failed_starts_ + 1 : 0;
     delay = has_failed_to_start ? std::min(2 * delay, restart_delay_most) : restart_delay_least;
+    const std::string_view next = may_resume_ ? "starts again" : "is built anew";
     if (is_regular)
-      context_.log.info("PostgreSQL starts again: {}", cause.message);
+      context_.log.info("PostgreSQL {}: {}", next, cause.message);
     else
-      context_.log.warning("PostgreSQL has failed, and is built anew: {}", cause.message);
+      context_.log.warning("PostgreSQL has failed, and {}: {}", next, cause.message);
     end_run();
     co_await sleep_for(delay);
     if (!group_.has_replica()) (void)co_await Postmaster(context_, group_, programs).run(script::clear);
@@ -86,38 +107,77 @@ Task<void> ServerKeeper::keep_running(ServerPrograms& programs) {
 Task<Status> ServerKeeper::become_primary(ServerRun& run) {
   Postmaster& server = run.server;
   // Servers that start together with this one wait until it knows whether its folder is of use.
-  if (may_resume_) run.witness.open(0);
-  const bool resumes = std::exchange(may_resume_, false) && co_await run.standby.try_to_resume();
-  if (!resumes) {
+  std::optional<ServerFolder::Kept> kept;
+  if (may_resume_) {
+    run.witness.open(0);
+    if (const auto reopened = co_await run.folder.reopen()) kept = *reopened;
+  }
+  run.is_resumed = kept.has_value();
+  if (kept) {
+    run.witness.open(kept->checked_base);
+  } else {
     run.witness.close();
     CO_TRY_STATUS(co_await server.run(script::clear));
+    may_resume_ = true;
   }
   const auto has_data = [this] { return !group_.known().bases().empty(); };
   CO_TRY_STATUS(co_await server.until([&] { return has_data() || (may_claim_ && is_vacant(group_.known())); }));
   const bool is_new = !has_data();
-  if (!is_new && !resumes) {
+  if (is_new && kept) co_return fail(ErrorCode::wrong_epoch, "the databases were replaced");
+  if (!is_new && !kept) {
     CO_TRY_STATUS(co_await await_sound_base(run));
     run.witness.open(newest_base(group_.known()));
   }
-  Task<Result<Instance>> election = is_new ? claim(run) : follow_until_elected(run);
+  Task<Result<Instance>> election = is_new ? claim(run) : follow_until_elected(run, kept);
   CO_TRY(Instance claimed, co_await std::move(election));
-  const Instant former_lease_end = context_.executor.now() + Gate::takeover_wait;
+  co_return co_await serve_as_primary(run, std::move(claimed));
+}
 
+Task<Status> ServerKeeper::serve_as_primary(ServerRun& run, Instance claimed) {
+  Postmaster& server = run.server;
+  const Instant former_lease_end = context_.executor.now() + Gate::takeover_wait;
+  const bool is_new = run.role != Report::STANDBY;
+  // Without standbys, no other folder would outlast a power cut.
+  const bool syncs = group_.replicas().size() == 1;
+  const Duty duty = syncs ? Duty::only_primary : Duty::primary_with_standbys;
   run.role = Report::STARTING;
   if (is_new) {
+    server.set_duty(duty);
     CO_TRY_STATUS(co_await server.run(script::create));
+    if (syncs) CO_TRY_STATUS(co_await server.run(script::sync_data));
     CO_TRY_STATUS(co_await server.start());
   } else {
     CO_TRY_STATUS(co_await server.run(script::promote));
     run.standby.stop();
+    server.set_duty(duty);
   }
   CO_TRY_STATUS(co_await with_timeout(primary_start_limit, run.primary.start(std::move(claimed))));
-  if (is_new) server.supervise(server.follow_settings());
+  using Lasts = ServerFolder::Lasts;
+  CO_TRY_STATUS(co_await run.folder.mark(run.primary.instance(), syncs ? Lasts::always : Lasts::until_reboot));
+  if (is_new) {
+    server.supervise(server.follow_settings());
+    server.supervise(note_checked_bases(run, 0));
+  }
   if (!context_.defects.has(defect::skip_takeover_wait)) co_await sleep_until(former_lease_end);
   if (context_.logins != nullptr) server.supervise(run.passwords.run());
   run.role = Report::PRIMARY;
   context_.log.info("PostgreSQL is the primary, in epoch {}", run.epoch);
   co_return Status();
+}
+
+/// A check reads all data, which a restart must not cost.
+Task<Status> ServerKeeper::note_checked_bases(ServerRun& run, uint64_t noted) {
+  const auto is_due = [&] {
+    if (newest_base(group_.known()) <= noted) return false;
+    const Testimony::Verdict verdict = run.witness.on_newest().verdict();
+    return verdict == Testimony::NONE || verdict == Testimony::AGREES;
+  };
+  while (true) {
+    CO_TRY_STATUS(co_await run.server.until(is_due));
+    noted = newest_base(group_.known());
+    // Without the note, a later server only checks again.
+    (void)co_await run.folder.note_checked(noted);
+  }
 }
 
 /// Waits while another server objects to the replica's newest base backup, or is checking it.
@@ -135,19 +195,19 @@ Task<Status> ServerKeeper::await_sound_base(ServerRun& run) {
   }
 }
 
-Task<Result<Instance>> ServerKeeper::follow_until_elected(ServerRun& run) {
+Task<Result<Instance>> ServerKeeper::follow_until_elected(ServerRun& run, std::optional<ServerFolder::Kept> kept) {
   run.following_since = context_.executor.now();
-  CO_TRY_STATUS(co_await run.standby.start());
+  CO_TRY_STATUS(co_await run.standby.start(kept));
   run.following_since.reset();
   run.role = Report::STANDBY;
   trouble_.clear();
   run.server.supervise(run.server.follow_settings());
   run.server.supervise(run.witness.run());
+  run.server.supervise(note_checked_bases(run, kept ? kept->checked_base : 0));
   const auto is_open = [this] { return may_claim_ && is_vacant(group_.known()); };
   while (true) {
     CO_TRY_STATUS(co_await run.server.until([&] { return is_open() || run.server.needs_restart(); }));
-    may_resume_ = run.server.needs_restart();
-    if (may_resume_) co_return fail(ErrorCode::wrong_epoch, "the settings have changed");
+    if (run.server.needs_restart()) co_return fail(ErrorCode::wrong_epoch, "the settings have changed");
     // A reader could hold up the replay, and could write after a promotion.
     (void)co_await with_timeout(end_sessions_limit, run.catalog.free_replay());
     // A server that hangs must not win.
@@ -207,11 +267,15 @@ Report ServerKeeper::report() const {
   Report report;
   // A failed start says nothing about an instance that has taken the group since.
   if (!trouble_generation_ || trouble_generation_ == group_.known().generation()) report.set_trouble(trouble_);
+  // Otherwise the leader could declare the vacancy first, without the successor.
+  if (context_.executor.now() < leaving_.until && group_.known().epoch() == leaving_.epoch)
+    report.set_epoch(leaving_.epoch);
   if (!run_) return report;
   if (run_->role != Report::STARTING) report.set_trouble(trouble_of_running());
   *report.mutable_on_newest_base() = run_->witness.on_newest();
   report.set_role(run_->role);
-  report.set_epoch(run_->epoch);
+  if (run_->epoch != 0) report.set_epoch(run_->epoch);
+  if (const auto percent = run_->standby.unpacked_percent()) report.set_unpacked_percent(*percent);
   report.set_replayed(run_->standby.replayed());
   report.set_sessions(run_->sessions);
   report.set_is_late(run_->following_since && context_.executor.now() - *run_->following_since > late_start);

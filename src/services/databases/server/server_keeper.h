@@ -17,7 +17,8 @@ struct ServerRun {
       : server(context, group, programs) {}
 
   Postmaster server;
-  Standby standby{server};
+  ServerFolder folder{server};
+  Standby standby{server, folder};
   Catalog catalog{server};
   SqlPasswords passwords{server, catalog};
   Witness witness{server, standby, catalog};
@@ -25,6 +26,7 @@ struct ServerRun {
   Report::Role role = Report::STARTING;
   uint64_t epoch = 0;  // that it has claimed, or is claiming
   uint32_t sessions = 0;
+  bool is_resumed = false;                 // in the folder of an earlier run
   std::optional<Instant> following_since;  // while it starts as a standby
   /// The database that has last begun to move away, and the directory's epoch then. Sessions that were opened in an
   /// earlier one get no more answers.
@@ -43,11 +45,13 @@ class ServerKeeper {
   void stop();
   /// Ends the server, and builds another from the base backup. A primary first tries to save its commits.
   Task<void> rebuild(Instant deadline);
-  /// The primary saves its commits, and declares a vacancy. Errors: unavailable if this node is not the primary of that
-  /// epoch; timeout; those of InstanceGroup::propose().
+  /// The primary saves its commits, shuts down, and declares a vacancy. Errors: unavailable if this node is not the
+  /// primary of that epoch; timeout; those of InstanceGroup::propose().
   Task<Status> step_down(uint64_t epoch, NodeId successor, Instant deadline);
   /// The node is about to stop.
   void claim_no_more() { may_claim_ = false; }
+  /// As stop(), and the folder then outlasts a power cut.
+  Task<Status> stop_and_sync();
 
   /// Errors: unavailable.
   Result<std::shared_ptr<ServerRun>> serving_as(Report::Role role) const;
@@ -59,8 +63,10 @@ class ServerKeeper {
  private:
   Task<void> keep_running(ServerPrograms& programs);
   Task<Status> become_primary(ServerRun& run);
+  Task<Status> serve_as_primary(ServerRun& run, Instance claimed);
+  Task<Status> note_checked_bases(ServerRun& run, uint64_t noted);
   Task<Status> await_sound_base(ServerRun& run);
-  Task<Result<Instance>> follow_until_elected(ServerRun& run);
+  Task<Result<Instance>> follow_until_elected(ServerRun& run, std::optional<ServerFolder::Kept> kept);
   Task<Result<Instance>> claim(ServerRun& run);
   void end_run();
   std::string trouble_of_running() const;
@@ -73,7 +79,12 @@ class ServerKeeper {
   std::optional<uint64_t> trouble_generation_;               // of the data, at the last failure
   bool may_claim_ = true;
   uint32_t failed_starts_ = 0;  // in a row
-  bool may_resume_ = true;      // no server has failed in the folder
+  bool may_resume_ = true;      // nothing speaks against the folder
+  /// The last primary that has shut down for a planned step, and is to declare its vacancy by then.
+  struct Leaving {
+    uint64_t epoch = 0;
+    Instant until{0};
+  } leaving_;
   TaskGroup tasks_;
 };
 

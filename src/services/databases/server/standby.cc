@@ -2,50 +2,40 @@
 
 #include "engine/runtime/io.h"
 #include "engine/runtime/timeout.h"
+#include "services/databases/defects.h"
 #include "services/databases/server/scripts.h"
 
 namespace asterism::databases {
 
 /// No commit waits for a standby, so it gets the WAL of many at once.
 static constexpr Duration sending_pause = 5ms;
-static constexpr Duration catch_up_limit = 5s, resume_limit = 15s;
+static constexpr Duration catch_up_limit = 5s;
 
 static Bytes ready_message() { return encode_message(wire::backend::ready, "I"); }
 
-/// A rescue, which shuns nodes, may have dropped WAL that the folder has replayed.
-std::string Standby::origin() const {
-  const Instance& instance = group_.known();
-  return fmt::format("ORIGIN={} {} {}", instance.origin().system_id(), instance.generation(),
-                     server_.context.member.rpc.shunned().size());
-}
-
-Task<bool> Standby::try_to_resume() {
-  const Result<Instance> latest = co_await group_.fetch(resume_limit);
-  if (!latest || latest->bases().empty()) co_return false;
-  // After a restart the replica applies again what the folder has already.
-  const auto has_caught_up = [&] { return group_.has_wal_of(*latest); };
-  if (!co_await with_timeout(resume_limit, server_.until(has_caught_up))) co_return false;
-  generation_ = latest->generation();
-  resumes_ = (co_await server_.run(script::resume, {origin()})).has_value();
-  co_return resumes_;
-}
-
-Task<Status> Standby::start() {
+Task<Status> Standby::start(std::optional<ServerFolder::Kept> kept) {
   const Instance instance = group_.known();
-  if (!resumes_) {
-    generation_ = instance.generation();
+  generation_ = kept ? kept->generation : instance.generation();
+  has_unchecked_wal_ = kept.has_value();
+  if (!kept) {
     CO_TRY_STATUS(co_await unpack(*instance.bases().rbegin()));
+    CO_TRY_STATUS(co_await folder_.mark(instance, ServerFolder::Lasts::until_reboot));
+    unpacked_percent_.reset();
   }
   CO_TRY_STATUS(check_source());
   CO_TRY(auto listener, server_.listen(sender_socket));
   sending_.spawn(accept_all(std::move(listener)));
   CO_TRY_STATUS(co_await server_.start());
-  co_return co_await server_.until([&] { return has_replayed(instance); });
+  CO_TRY_STATUS(co_await server_.until([&] { return has_replayed(instance); }));
+  // A server syncs a base backup before it replays WAL on it.
+  if (!kept) CO_TRY_STATUS(co_await folder_.mark(instance, ServerFolder::Lasts::always));
+  co_return Status();
 }
 
 Task<Status> Standby::unpack(proto::Base base) {
-  CO_TRY(const auto tar, server_.launch(script::unpack, {origin()}));
-  CO_TRY_STATUS(co_await server_.feed_base(*tar, base));
+  CO_TRY(const auto tar, server_.launch(script::unpack));
+  const auto note_progress = [&](uint64_t pieces) { unpacked_percent_ = 100 * pieces / base.pieces(); };
+  CO_TRY_STATUS(co_await server_.feed_base(*tar, base, note_progress));
   co_return co_await Postmaster::finish(*tar);
 }
 
@@ -109,9 +99,34 @@ Task<Status> Standby::converse(Link& link) {
     CO_TRY(const ReplicationCommand command, ReplicationCommand::decode(message.body));
     CO_TRY(Bytes reply, answer(command));
     CO_TRY_STATUS(co_await link.send(std::move(reply)));
-    if (command.kind == ReplicationCommand::Kind::start_replication)
-      streaming.spawn(send_timeline(link, static_cast<uint32_t>(command.timeline), command.position));
+    if (command.kind != ReplicationCommand::Kind::start_replication) continue;
+    const auto timeline = static_cast<uint32_t>(command.timeline);
+    if (has_unchecked_wal_) CO_TRY_STATUS(co_await check_kept_wal(link, timeline));
+    streaming.spawn(send_timeline(link, timeline, command.position));
   }
+}
+
+/// A server asks for WAL when it has replayed all that its folder has. That of a primary may be more than the group's.
+Task<Status> Standby::check_kept_wal(Link& link, uint32_t timeline) {
+  CO_TRY_STATUS(co_await link.send(encode_keepalive()));
+  std::optional<uint64_t> replayed;
+  while (!replayed) {
+    CO_TRY(const wire::Message message, co_await link.receive());
+    replayed = decode_replayed(message.body);
+  }
+  CO_TRY_STATUS(check_source());
+  const bool is_ahead =
+      timeline > latest_timeline(group_.known()) || *replayed > timeline_end(group_.known(), timeline);
+  if (is_ahead && !server_.context.defects.has(defect::trust_primarys_folder)) {
+    // Other servers may be taking over at the WAL's present end.
+    if (group_.replicas().size() > 1)
+      co_return fail(ErrorCode::corrupt, "its folder has WAL that a failover has dropped");
+    CO_TRY_STATUS(co_await folder_.store_rest_of_wal(timeline, *replayed));
+  }
+  has_unchecked_wal_ = false;
+  replayed_ = *replayed;
+  group_.changed.wake_all();
+  co_return Status();
 }
 
 Result<Bytes> Standby::answer(const ReplicationCommand& command) const {
@@ -165,8 +180,10 @@ Task<Result<Bytes>> Standby::next_wal(uint32_t timeline, uint64_t position) {
     const uint64_t whole_end = co_await find_whole_end(position);
     CO_TRY_STATUS(check_source());
     const Instance& instance = group_.known();
-    if (timeline > latest_timeline(instance) || position > timeline_end(instance, timeline))
-      co_return fail(ErrorCode::wrong_epoch, "the standby has a part of a record that a failover has dropped");
+    // The only server drops such a part by its own promotion.
+    const bool may_have_part = timeline == latest_timeline(instance) && group_.replicas().size() == 1;
+    if (timeline > latest_timeline(instance) || (position > timeline_end(instance, timeline) && !may_have_part))
+      co_return fail(ErrorCode::corrupt, "the standby has a part of a record that a failover has dropped");
     if (position < std::min(whole_end, timeline_end(instance, timeline)))
       co_return read_wal_for_standby(group_.map(), instance, position, whole_end);
     if (timeline < latest_timeline(instance)) co_return Bytes();

@@ -1,20 +1,22 @@
 // Builds a standby from this node's replica of the group, and sends it the committed WAL as a primary would.
 #pragma once
 
-#include "services/databases/server/postmaster.h"
+#include "services/databases/server/server_folder.h"
 
 namespace asterism::databases {
 
 class Standby {
  public:
-  explicit Standby(Postmaster& server) : server_(server), group_(server.group), sending_(server.context.executor) {}
+  Standby(Postmaster& server, ServerFolder& folder)
+      : server_(server), folder_(folder), group_(server.group), sending_(server.context.executor) {}
 
-  /// Whether start() can go on in the folder of an earlier standby, which it then does.
-  Task<bool> try_to_resume();
-  /// The replica must have a base backup. Completes when the server has replayed what the replica had at the call.
-  Task<Status> start();
+  /// The replica must have a base backup, which is unpacked unless a folder was kept. Completes when the server has
+  /// replayed what the replica had at the call.
+  Task<Status> start(std::optional<ServerFolder::Kept> kept);
   void stop() { sending_.cancel(); }
 
+  /// Of the base backup, while it is unpacked.
+  std::optional<uint32_t> unpacked_percent() const { return unpacked_percent_; }
   uint64_t replayed() const { return replayed_; }
   /// Errors: wrong_epoch if the replica is gone, or its data was replaced.
   Status check_source() const;
@@ -23,10 +25,10 @@ class Standby {
   Task<Status> catch_up(Duration max_lag);
 
  private:
-  std::string origin() const;
   Task<Status> unpack(proto::Base base);
   Task<void> accept_all(std::unique_ptr<Listener> listener);
   Task<Status> converse(Link& link);
+  Task<Status> check_kept_wal(Link& link, uint32_t timeline);
   Result<Bytes> answer(const ReplicationCommand& command) const;
   Task<void> send_timeline(Link& link, uint32_t timeline, uint64_t position);
   Task<Result<Bytes>> next_wal(uint32_t timeline, uint64_t position);
@@ -34,8 +36,10 @@ class Standby {
   bool has_replayed(const Instance& fetched) const;
 
   Postmaster& server_;
+  ServerFolder& folder_;
   InstanceGroup& group_;
-  bool resumes_ = false;
+  bool has_unchecked_wal_ = false;
+  std::optional<uint32_t> unpacked_percent_;
   uint64_t generation_ = 0;  // of the data that it was built from
   uint64_t replayed_ = 0;
   uint64_t whole_end_ = 0;             // a record ends here, so no failover drops the WAL before it

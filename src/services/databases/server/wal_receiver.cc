@@ -54,9 +54,13 @@ Task<Status> WalReceiver::keep_receiving(uint32_t timeline) {
     if (!co_await open_stream(timeline)) continue;
     const Status ended = co_await receive_stream();
     link_.reset();
+    if (ended) break;
     const ErrorCode code = ended.error().code;
     if (code != ErrorCode::closed && code != ErrorCode::unavailable) co_return ended;
   }
+  is_complete_ = true;
+  server_.group.changed.wake_all();
+  co_return Status();
 }
 
 Task<Status> WalReceiver::open_stream(uint32_t timeline) {
@@ -67,10 +71,11 @@ Task<Status> WalReceiver::open_stream(uint32_t timeline) {
   co_return report_progress(false);
 }
 
-/// Ends only with an error.
+/// Succeeds at the server's shutdown, which ends the stream when its last checkpoint is confirmed.
 Task<Status> WalReceiver::receive_stream() {
   while (true) {
     CO_TRY(const wire::Message message, co_await link_->receive());
+    if (message.type == wire::backend::command_complete && committed_ == received_) co_return Status();
     if (message.type != wire::backend::copy_data) co_return fail(ErrorCode::closed, "the server sends no more WAL");
     CO_TRY_STATUS(take_wal(message.body));
     silence_.reset();

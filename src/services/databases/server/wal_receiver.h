@@ -20,6 +20,8 @@ class WalReceiver {
   uint64_t committed() const { return committed_; }
   /// The server had flushed its WAL up to here when it sent the latest message.
   uint64_t flushed() const { return flushed_; }
+  /// The server has shut down, and the group has all its WAL.
+  bool is_complete() const { return is_complete_; }
   /// In the epoch of `instance`, which it updates. Renews the lease. Commands take effect in the order of the calls.
   Task<Status> propose(Command command);
 
@@ -38,6 +40,7 @@ class WalReceiver {
   uint64_t committed_ = 0, received_ = 0, flushed_ = 0;
   std::vector<Bytes> pieces_;  // that are not proposed yet; the last ends at `received_`
   WaitQueue pieces_changed_;
+  bool is_complete_ = false;
   /// None while the group is awaited. It counts ticks, so that a pause of this node is not the server's silence.
   std::optional<Duration> silence_ = 0s;
 };

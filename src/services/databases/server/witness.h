@@ -14,7 +14,7 @@ class Witness {
       : server_(server), standby_(standby), catalog_(catalog) {}
 
   /// The server's folder has data from now on; before, it has no testimony. It is no witness of the base backup that it
-  /// is built from. 0: it resumes in a folder.
+  /// is built from, or that an earlier server in its folder has checked.
   void open(uint64_t built_from) { built_from_ = built_from; }
   /// The folder is cleared.
   void close() { built_from_.reset(); }

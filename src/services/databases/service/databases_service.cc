@@ -189,9 +189,11 @@ class DatabasesService final : public Service, public UserPrograms, public NodeD
   /// The primary may be stopping too, and needs this node's replica until it has saved its commits.
   Task<void> save_commits_of(ServerKeeper& keeper, Instant deadline) {
     constexpr Duration look_pause = 100ms;
+    keeper.claim_no_more();
     if (const auto run = keeper.serving_as(Report::PRIMARY)) {
       (*run)->primary.hold_for_good();
       (void)co_await (*run)->primary.save_commits(deadline);
+      (void)co_await with_deadline(deadline, keeper.stop_and_sync());
       co_return;
     }
     Member& member = context_.member;

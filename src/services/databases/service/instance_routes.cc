@@ -20,6 +20,7 @@ json::object describe_server(const Survey& found, const std::optional<proto::Rep
   const bool replays =
       report->role() == Report::STANDBY || (report->role() == Report::STARTING && report->replayed() > 0);
   if (replays) server["lag_bytes"] = found.lag_bytes(*report);
+  if (report->has_unpacked_percent()) server["unpacked_percent"] = report->unpacked_percent();
   if (!report->trouble().empty()) server["trouble"] = report->trouble();
   if (report->needs_restart()) server["needs_restart"] = true;
   return server;

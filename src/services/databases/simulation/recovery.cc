@@ -52,12 +52,11 @@ class Recovery {
     CO_TRY_STATUS(co_await link_->exchange(wire::encode_start({.code = wire::protocol_3_0})));
     CO_TRY(const TextRow identity, co_await link_->query("IDENTIFY_SYSTEM", 2));
     ASSERT(identity[0] == data_.system_id);
-    for (std::string latest = identity[1];;) {
+    while (true) {
       co_await server_.until([this] { return !has_record(); });
-      if (latest != std::to_string(data_.timeline())) CO_TRY_STATUS(co_await fetch_history(latest));
       CO_TRY_STATUS(co_await receive_timeline());
       CO_TRY(const TextRow next, co_await link_->exchange(encode_message(wire::frontend::copy_done)));
-      latest = next.at(0);
+      if (next.at(0) != std::to_string(data_.timeline())) CO_TRY_STATUS(co_await fetch_history(next[0]));
     }
   }
 
@@ -66,8 +65,10 @@ class Recovery {
     std::vector<uint64_t> switches;
     for (std::string_view rest = file[1]; !rest.empty(); rest.remove_prefix(rest.find('\n') + 1))
       switches.push_back(parse_position(text_between(rest, "\t", "\t")).value());
-    // Otherwise the standby has replayed a record that a failover has dropped.
-    ASSERT(switches.at(data_.timeline() - 1) >= data_.position);
+    // As in PostgreSQL, the standby then stays on its timeline, and its readers see records that a failover has
+    // dropped.
+    if (switches.at(data_.timeline() - 1) < data_.position)
+      co_return fail(ErrorCode::corrupt, "the timeline has forked");
     data_.switches = std::move(switches);
     co_return Status();
   }
@@ -85,6 +86,7 @@ class Recovery {
       co_await server_.get_processor();
       if (message.type == wire::backend::copy_done) break;
       const WalData received = WalData::decode(message.body).value();
+      if (received.wal.empty()) continue;  // a keepalive, which the first report has answered
       server_.wal.store(received.position, received.wal);
       server_.changed.wake_all();
     }

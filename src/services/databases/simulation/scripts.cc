@@ -87,22 +87,35 @@ Task<Result<Bytes>> run_script(Folder& folder, Random& random, ProgramOptions op
     if (base.empty()) co_return fail(ErrorCode::io, "the input has ended early");
     if (text == script::inflate) co_return files_of(base);
     folder.data = Data::unpack(base);
+  } else if (text == script::mark) {
     folder.origin = variable(options, "ORIGIN=");
+    folder.is_synced = variable(options, "IS_SYNCED=") == "true";
+  } else if (text == script::note_checked) {
+    folder.checked = variable(options, "BASE=");
+  } else if (text == script::show_segment) {
+    co_return fail(ErrorCode::io, "a folder of the model keeps no WAL");
+  } else if (text == script::shut_down) {
+    if (folder.server == nullptr || folder.server->data.is_standby) co_return fail(ErrorCode::io, "no primary runs");
+    folder.server->shut_down();
   } else if (text == script::clear) {
     folder.data.reset();
+    folder.checked.clear();
     folder.origin.clear();
   } else if (text == script::create) {
     folder.data = initial_data(random);
   } else if (text == script::resume) {
-    if (folder.origin != variable(options, "ORIGIN=") || random.chance(reboots_share))
+    if (folder.origin != variable(options, "ORIGIN=") || (!folder.is_synced && random.chance(reboots_share)))
       co_return fail(ErrorCode::io, "the folder has another origin");
+    folder.is_synced = true;
+    folder.data->is_standby = true;
+    co_return folder.checked;
   } else if (text == script::promote) {
     folder.origin.clear();
     CO_TRY_STATUS(co_await promote_server(folder));
   } else if (text == script::copy) {
     CO_TRY_STATUS(co_await copy_database(folder, variable(options, "DATABASE=")));
   } else {
-    ASSERT(text == script::configure);  // the model has no settings
+    ASSERT(text == script::configure || text == script::sync_data);  // the model has no settings or files
   }
   co_return Bytes();
 }

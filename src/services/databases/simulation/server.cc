@@ -1,6 +1,7 @@
 #include "services/databases/simulation/server.h"
 
 #include "engine/runtime/sim/seeded_random.h"
+#include "services/databases/server/scripts.h"
 #include "services/databases/simulation/processes.h"
 
 namespace asterism::databases::model {
@@ -22,6 +23,8 @@ Server::Server(Executor& executor, Random& randomness, Folder& of)
 }
 
 Server::~Server() {
+  // The next server replays all that the folder has.
+  while (data.replay_next(wal)) continue;
   folder.data = std::move(data);
   folder.server = nullptr;
 }
@@ -44,7 +47,7 @@ void Server::log(std::string_view line) {
 }
 
 Result<std::unique_ptr<Stream>> Server::connect(const std::string&) {
-  if (is_dead_) return fail(ErrorCode::unavailable, "the connection is refused");
+  if (is_dead_ || is_shutting_down) return fail(ErrorCode::unavailable, "the connection is refused");
   auto [own, accepted] = socket_pair(executor());
   processes_.spawn(serve_connection(*this, ++last_process_id_, std::move(accepted)));
   return std::move(own);
@@ -58,6 +61,12 @@ void Server::die() {
     has_ended_ = true;
     changed.wake_all();
   });
+}
+
+void Server::shut_down() {
+  if (std::exchange(is_shutting_down, true)) return;
+  terminate([](const std::string& database) { return database != node_database; });
+  write({.kind = Commit::Kind::checkpoint});
 }
 
 Task<void> Server::get_processor() {
@@ -78,6 +87,7 @@ void Server::write(const Commit& commit) {
 }
 
 Task<Status> Server::commit(const Backend& backend, Commit commit) {
+  if (is_shutting_down) co_return fail(ErrorCode::closed, "the server shuts down");
   write(commit);
   const uint64_t end = wal.end();
   co_await until([&] { return confirmed >= end || backend.is_cancelled || backend.is_terminated || is_dead_; });

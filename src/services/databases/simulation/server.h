@@ -12,8 +12,10 @@ class Server;
 
 /// Of one instance on one node.
 struct Folder {
-  std::optional<Data> data;                          // as its last server has left it
-  std::string origin;                                // with which a standby may resume in it
+  std::optional<Data> data;  // as its last server has left it
+  std::string origin;        // with which a standby may resume in it
+  bool is_synced = false;
+  std::string checked;                               // see script::note_checked
   Server* server = nullptr;                          // that runs on it
   std::map<std::string, SocketListener*> listeners;  // of the node, by their paths within the folder
 
@@ -44,6 +46,8 @@ class Server final : public ServerProgram {
 
   /// Kills the postmaster. Commits that wait become visible, and other processes answer for a moment longer.
   void die();
+  /// Ends the sessions, and then the server when its synchronous standby has all WAL.
+  void shut_down();
   /// Stops all processes for so long.
   void hang(Duration time) { hangs_until_ = executor().now() + time; }
 
@@ -67,7 +71,7 @@ class Server final : public ServerProgram {
   Data data = *folder.data;
   Wal wal{data.position};
   uint64_t confirmed = 0;  // by the synchronous standby
-  bool is_told_to_promote = false;
+  bool is_told_to_promote = false, is_shutting_down = false;
   std::map<uint32_t, Backend*> backends;  // by process id
   WaitQueue changed;
 

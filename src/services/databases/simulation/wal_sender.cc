@@ -32,6 +32,10 @@ Task<Status> send_wal(Server& server, Link& link, std::string command, bool is_s
     if (is_synchronous) server.confirmed = decode_replayed(progress.body).value();
     if (server.random.chance(ended_senders_share)) co_return fail(ErrorCode::closed, "a superuser ends the sender");
     server.changed.wake_all();
+    if (server.is_shutting_down && server.confirmed == server.wal.end()) {
+      server.die();
+      co_return co_await link.send(encode_message(wire::backend::command_complete));
+    }
     const bool wants_reply = progress.body.back() != 0;
     if (wants_reply) CO_TRY_STATUS(link.stream().try_write(encode_message(wire::backend::copy_data, "k")));
   }

@@ -27,6 +27,7 @@ class Gate {
   /// Nothing is admitted until each hold() has had its release().
   void hold() { ++holds_; }
   void release() { --holds_; }
+  bool is_held() const { return holds_ > 0; }
 
   /// True before the lease ends, so that steady readers never wait, and false while no answers arrive.
   bool wants_renewal() const { return latest_.at + lease / 2 > lease_end_; }

@@ -81,12 +81,15 @@ Status change_settings(proto::Instance& instance, const proto::Command::Settings
   return {};
 }
 
-std::string settings_file(const proto::Instance& instance) {
+std::string settings_file(const proto::Instance& instance, Duty duty) {
   // A later line outranks these.
   std::string text =
       "dynamic_shared_memory_type = mmap\nmax_connections = 300\nshared_preload_libraries = pg_stat_statements\n"
       "wal_compression = lz4\nwal_init_zero = off\n";
   for (const proto::Setting& setting : instance.settings()) text += setting_line(setting);
+  // A standby's restart then replays little more than the WAL since the primary's last checkpoint.
+  if (duty == Duty::standby) text += "checkpoint_timeout = 30s\n";
+  if (duty == Duty::primary_with_standbys) text += "fsync = off\n";
   return text;
 }
 

@@ -27,8 +27,9 @@ Status check_setting(const proto::Instance& instance, const proto::Setting& sett
 /// Errors: too_large.
 Status change_settings(proto::Instance& instance, const proto::Command::Settings& changes);
 
+enum class Duty : uint8_t { standby, primary_with_standbys, only_primary };
 /// The text of a server's postgresql.auto.conf.
-std::string settings_file(const proto::Instance& instance);
+std::string settings_file(const proto::Instance& instance, Duty duty);
 /// It differs between two states of an instance if a server must restart to follow.
 std::string restart_settings(const proto::Instance& instance);
 
