@@ -40,6 +40,23 @@ def login_error(cluster):
     return ""
 
 
+def test_a_login_needs_only_the_nodes_of_its_instance(tmp_path):
+    with Cluster(tmp_path / "data", 6, OTHER_PORT_OFFSET, datacenters=2) as large:
+        sql(large, "CREATE TABLE kept AS SELECT 7 AS n")
+        sql(large, "CREATE TABLE moved AS SELECT 8", dbname="billing")
+        must(large, "db", "instance", "create", "second")
+        must(large, "db", "move", "billing", "second")
+        own = settled(large)
+        for node in set(range(6)) - set(own[:2]):
+            large.kill(node)
+        for node in own[:2]:
+            assert sql(large, "UPDATE kept SET n = 9 RETURNING *", node) == 9
+        # The directory cannot say whether another instance has this name.
+        with pytest.raises(psycopg.OperationalError):
+            connect(large, own[0], dbname="new", connect_timeout=3)
+        assert sql(large, "SELECT count(*) FROM pg_database WHERE datname IN ('new', 'billing')", own[0]) == 0
+
+
 def test_a_databases_name_chooses_its_instance(cluster):
     assert settled(cluster)[0] != settled(cluster, name="second")[0]
     must(cluster, "db", "create", "placed", "--instance", "second")

@@ -54,6 +54,8 @@ Result<Bytes> DatabaseMover::start_step(BytesView request) {
 
 Task<void> DatabaseMover::run_step(std::shared_ptr<ServerRun> run, Change change) {
   const auto work = [&](Directory directory) -> Task<Status> {
+    if (!co_await run->primary.note_directory(directory.epoch()))
+      co_return fail(ErrorCode::wrong_epoch, "the primary has changed");
     const Status outcome = co_await do_step(*run, std::move(directory));
     // The outcome counts only if the group has it, and this server worked as the primary until its end.
     if (!co_await run->catalog.run("SELECT") || !co_await run->primary.admit_answers())

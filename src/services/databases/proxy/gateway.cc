@@ -227,7 +227,7 @@ Task<Status> Gateway::relay(Client& client, bool is_for_replicas) {
     const Groups::DirectoryView used = groups_.fetched_directory();
     Status served = co_await relay_to_primary(client, used);
     if (served) co_return served;
-    const auto latest = co_await groups_.fetch_directory(locate_limit);
+    const auto latest = co_await groups_.find_directory(locate_limit);
     const bool was_stale = latest && (*latest)->epoch() != used->epoch();
     if (!was_stale && is_final_refusal(served.error())) co_return served;
     CO_TRY_STATUS(sessions_.check_creation(client.login.instance()));
@@ -241,7 +241,7 @@ Task<Status> Gateway::relay(Client& client, bool is_for_replicas) {
 /// It needs no other node if this one has a standby and a replica of the directory.
 Task<Status> Gateway::relay_to_standby(Client& client) {
   Groups::DirectoryView directory = groups_.local_directory();
-  if (!directory) directory = (co_await groups_.fetch_directory(locate_limit)).value_or(groups_.fetched_directory());
+  if (!directory) directory = (co_await groups_.find_directory(locate_limit)).value_or(groups_.fetched_directory());
   CO_TRY_STATUS(client.route(*directory));
   client.login.set_wants_standby(true);
   std::vector<NodeId> nodes = groups_.instance(client.login.instance()).replicas();

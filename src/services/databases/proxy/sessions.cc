@@ -87,10 +87,18 @@ Task<Status> Sessions::check_route(ServerRun& run, proto::Login& login) {
     login.set_max_lag_ms(static_cast<uint32_t>(usual_lag_ms));
   const bool may_be_stale = login.wants_standby() && !login.has_max_lag_ms();
   if (may_be_stale) co_return Status();
+  if (groups_.lacks_directory()) {
+    if (login.wants_standby() || !run.primary.trusts_directory(login.directory_epoch()))
+      co_return fail(ErrorCode::unavailable, "the directory of databases has no majority");
+    // Another instance may have got a database of this name.
+    login.set_needs_database(true);
+    co_return Status();
+  }
   CO_TRY(const Groups::DirectoryView directory, co_await groups_.fetch_directory(directory_check_limit));
   if (directory->epoch() != login.directory_epoch())
     co_return fail(ErrorCode::wrong_epoch, "the directory has changed");
-  if (login.wants_standby()) CO_TRY_STATUS(co_await run.standby.catch_up(login.max_lag_ms() * 1ms));
+  if (!login.wants_standby()) co_return co_await run.primary.note_directory(directory->epoch());
+  CO_TRY_STATUS(co_await run.standby.catch_up(login.max_lag_ms() * 1ms));
   if (context_.defects.has(defect::bound_lag_at_login)) login.clear_max_lag_ms();
   co_return Status();
 }

@@ -57,6 +57,35 @@ Groups::Groups(Member& member)
              return std::make_shared<DirectoryMachine>(context, directory_changed);
            }) {
   for (uint32_t number = 0; number < instances_max; ++number) instances_.emplace_back(member, set_, number);
+  member.rpc.handle(method::known_directory, [this](const RpcRequest&) {
+    const DirectoryView local = local_directory();
+    const DirectoryView& newer = local && local->epoch() > fetched_->epoch() ? local : fetched_;
+    return finished<Result<Bytes>>(newer->SerializeAsString());
+  });
+}
+
+std::vector<NodeId> Groups::replicas_of(uint32_t number) const {
+  const GroupInfo* info = member_.cluster.groups().find(set_.id(number));
+  return info != nullptr ? info->replicas : std::vector<NodeId>();
+}
+
+bool Groups::lacks_directory() const {
+  const std::vector<NodeId> replicas = replicas_of(directory_number);
+  return !replicas.empty() && !is_majority_up(member_, replicas);
+}
+
+Task<Result<Groups::DirectoryView>> Groups::find_directory(Duration limit) {
+  if (!lacks_directory()) co_return co_await fetch_directory(limit);
+  std::set<NodeId> nodes;
+  for (const uint32_t number : set_.existing())
+    for (const NodeId node : replicas_of(number))
+      if (member_.liveness.up(node)) nodes.insert(node);
+  const auto answers = co_await member_.rpc.call_all({nodes.begin(), nodes.end()}, method::known_directory, {}, limit);
+  for (const Result<Bytes>& answer : answers) {
+    Result<Directory> known = parse_message<Directory>(answer.value_or(""));
+    if (known && known->epoch() > fetched_->epoch()) fetched_ = std::make_shared<Directory>(std::move(*known));
+  }
+  co_return fetched_;
 }
 
 Task<Result<Groups::DirectoryView>> Groups::fetch_directory(Duration limit) {

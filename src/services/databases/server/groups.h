@@ -21,7 +21,11 @@ class Groups {
   using DirectoryView = std::shared_ptr<const Directory>;
   /// A linearizable read.
   Task<Result<DirectoryView>> fetch_directory(Duration limit);
-  /// What the latest fetch_directory() has yielded; at first an empty one.
+  /// Whether the directory's group exists, and has no majority of nodes that are up.
+  bool lacks_directory() const;
+  /// As fetch_directory(), but while lacks_directory() the newest that a node of the service knows, which may be stale.
+  Task<Result<DirectoryView>> find_directory(Duration limit);
+  /// What the latest of those two calls has yielded; at first an empty one.
   const DirectoryView& fetched_directory() const { return fetched_; }
   /// Of this node's replica, which may be stale. Null without one.
   DirectoryView local_directory() const;
@@ -38,6 +42,8 @@ class Groups {
 
  private:
   static constexpr uint32_t set_size = 256, directory_number = set_size - 1;
+
+  std::vector<NodeId> replicas_of(uint32_t number) const;
 
   Member& member_;
   std::deque<InstanceGroup> instances_;

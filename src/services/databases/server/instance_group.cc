@@ -64,9 +64,8 @@ std::vector<NodeId> InstanceGroup::replicas() const {
   return info != nullptr ? info->replicas : std::vector<NodeId>();
 }
 
-bool InstanceGroup::has_majority() const {
-  const std::vector<NodeId> all = replicas();
-  return 2 * std::ranges::count_if(all, [this](NodeId node) { return member_.liveness.up(node); }) > std::ssize(all);
+bool is_majority_up(const Member& member, const std::vector<NodeId>& nodes) {
+  return 2 * std::ranges::count_if(nodes, [&](NodeId node) { return member.liveness.up(node); }) > std::ssize(nodes);
 }
 
 Task<Result<Instance>> InstanceGroup::propose(uint64_t epoch, Command command, Duration limit) {

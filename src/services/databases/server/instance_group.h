@@ -10,7 +10,7 @@ namespace asterism::databases {
 namespace method {
 inline constexpr RpcMethod group = 1200, report = 1201, query = 1202, open_session = 1203, cancel = 1204,
                            tunnel_data = 1205, tunnel_close = 1206, tunnel_list = 1207, do_step = 1208, rebuild = 1209,
-                           check_base = 1210, step_down = 1211, save_commits = 1212;
+                           check_base = 1210, step_down = 1211, save_commits = 1212, known_directory = 1213;
 }  // namespace method
 
 template <class Message>
@@ -21,6 +21,9 @@ Result<Message> parse_message(BytesView bytes) {
   return message;
 }
 
+/// Whether most of the nodes are up.
+bool is_majority_up(const Member& member, const std::vector<NodeId>& nodes);
+
 class InstanceGroup {
  public:
   InstanceGroup(Member& member, GroupSet& groups, uint32_t of) : number(of), member_(member), groups_(groups) {}
@@ -30,8 +33,7 @@ class InstanceGroup {
   ShardId id() const { return groups_.id(number); }
   bool is_leader() const { return groups_.is_leader(number); }
   std::vector<NodeId> replicas() const;
-  /// Whether most replicas are on nodes that are up.
-  bool has_majority() const;
+  bool has_majority() const { return is_majority_up(member_, replicas()); }
 
   /// The call queues the command, before the task is awaited. Errors: those of apply_command() and of GroupSet.
   Task<Result<Instance>> propose(uint64_t epoch, Command command, Duration limit);

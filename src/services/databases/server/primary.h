@@ -21,6 +21,11 @@ class Primary {
   /// As of its latest command.
   const Instance& instance() const { return wal_.instance; }
 
+  /// The directory has had this epoch since the primary began. Completes when all later primaries know that.
+  Task<Status> note_directory(uint64_t epoch);
+  /// Whether no database has begun to move from or to this instance after that epoch of the directory.
+  bool trusts_directory(uint64_t epoch) const;
+
   /// While one exists, admit_answers() waits, so that no client is told of a further commit.
   class Hold {
    public:
@@ -51,8 +56,9 @@ class Primary {
 
   Postmaster& server_;
   Gate gate_;
-  uint64_t tickets_ = 0;        // taken so far
-  uint64_t saved_tickets_ = 0;  // the group has the commits that their answers tell of
+  uint64_t tickets_ = 0;          // taken so far
+  uint64_t saved_tickets_ = 0;    // the group has the commits that their answers tell of
+  uint64_t directory_epoch_ = 0;  // the highest that this run has seen; a rescue may have lowered it before
   Semaphore saving_{1};
   WalReceiver wal_{server_, gate_};
   BaseKeeper bases_;

@@ -97,6 +97,7 @@ void reset_instance(Instance& instance, bool is_wanted) {
   drop_data(instance);
   instance.clear_settings();
   instance.clear_major_version();
+  instance.clear_directory_epoch();
   instance.set_is_restoring(false);
   instance.set_is_wanted(is_wanted);
 }
@@ -265,6 +266,9 @@ Status change_instance(OrderedMap& map, Instance& instance, const Command& comma
     case Command::kConfigure:
       TRY_STATUS(change_settings(instance, command.configure()));
       trim_history(instance, now);
+      return {};
+    case Command::kNoteDirectory:
+      instance.set_directory_epoch(command.note_directory());
       return {};
     case Command::KIND_NOT_SET:
       break;
