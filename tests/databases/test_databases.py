@@ -35,11 +35,10 @@ def test_psql_pgbench_and_pg_dump(cluster):
 
 
 def test_a_client_is_no_superuser(cluster):
-    for refused in ("SELECT pg_read_file('PG_VERSION')", "CREATE ROLE other", "SET log_min_messages = panic"):
+    for refused in ("SELECT pg_read_file('PG_VERSION')", "CREATE ROLE other SUPERUSER", "SET log_min_messages = panic"):
         with pytest.raises(psycopg.errors.InsufficientPrivilege):
             sql(cluster, refused, user="asterism/node")
-    for options, why in (({"dbname": "template1"}, "permission denied"), ({"dbname": "asterism_node"}, "permission denied"),
-                         ({"replication": "true"}, "not supported"), ({"dbname": "x" * 64}, "at most 63 bytes"),
+    for options, why in (({"replication": "true"}, "not supported"), ({"dbname": "x" * 64}, "at most 63 bytes"),
                          ({"options": "-c asterism.max_lag_ms=soon"}, "must be a number")):
         with pytest.raises(psycopg.OperationalError, match=why):
             connect(cluster, **options)

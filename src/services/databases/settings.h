@@ -1,4 +1,4 @@
-// Where PostgreSQL's programs are.
+// The service's settings in node.toml.
 #pragma once
 
 #include "front/service/service_settings.h"
@@ -11,6 +11,13 @@ inline constexpr ServiceSetting programs_folder{
     .option = "--postgresql-programs",
     .help =
         "The folder of PostgreSQL's programs (Debian's, of version 15); those of other versions follow behind colons"};
+
+inline constexpr ServiceSetting common_superuser{
+    .name = "postgresql_superuser",
+    .type = ServiceSetting::Type::flag,
+    .standard = "false",
+    .option = "--postgresql-superuser",
+    .help = "Without logins, every client of PostgreSQL is a superuser, and so can run programs on the nodes"};
 
 inline std::string server_path(const ServiceSettings& settings) {
   const std::string_view folders = settings.text(programs_folder);

@@ -73,6 +73,8 @@ Task<Status> DatabaseMover::do_step(ServerRun& run, Directory directory) {
   CO_TRY_STATUS(co_await run.catalog.drop_database(change.name()));
   if (change.step() == Change::COPY) {
     CO_TRY_STATUS(co_await run.catalog.run(mark_unfinished(change.name())));
+    // The copied roles would count as those of a time with logins.
+    CO_TRY_STATUS(co_await run.common_role.prepare());
     CO_TRY_STATUS(co_await copy(run, change));
   }
   CO_TRY_STATUS(co_await run.catalog.run(Catalog::note_databases + mark_unfinished("")));

@@ -1,6 +1,7 @@
 #include "services/databases/protocol/messages.h"
 
 #include <charconv>
+#include <utility>
 
 namespace asterism::databases {
 
@@ -195,6 +196,17 @@ void EarlyCommits::scan(BytesView log) {
   tail_ += log;
   if (tail_.contains(words)) ++count_;
   tail_.erase(0, tail_.size() - std::min(tail_.size(), words.size() - 1));
+}
+
+bool RoleChanges::scan(BytesView answers) {
+  using namespace std::string_view_literals;
+  // The ends of CommandComplete, from the last byte of its length on; ReadyForQuery outside a transaction.
+  constexpr BytesView tags[] = {"\020CREATE ROLE\0"sv, "\017ALTER ROLE\0"sv, "\007DO\0"sv};
+  constexpr BytesView idle = "Z\0\0\0\5I"sv;
+  constexpr size_t scanned_bytes_max = 1024;
+  answers.remove_prefix(answers.size() - std::min(answers.size(), scanned_bytes_max));
+  for (const BytesView tag : tags) is_pending_ |= answers.contains(tag);
+  return answers.ends_with(idle) && std::exchange(is_pending_, false);
 }
 
 AnswerCounter::Counts AnswerCounter::scan(BytesView answers) {

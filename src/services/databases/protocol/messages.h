@@ -80,6 +80,16 @@ class EarlyCommits {
   uint64_t count_ = 0;
 };
 
+/// Guesses from the ends of a server's answers whether a session has changed roles.
+class RoleChanges {
+ public:
+  /// True if these answers end a transaction that may have.
+  bool scan(BytesView answers);
+
+ private:
+  bool is_pending_ = false;
+};
+
 /// Counts the ends of requests and the errors in a server's answers, which may be cut anywhere.
 class AnswerCounter {
  public:

@@ -72,6 +72,18 @@ TEST(Messages, QuotesAreDoubled) {
   EXPECT_EQ(in_quotes(R"(a'b"c)", '"'), R"("a'b""c")");
 }
 
+TEST(RoleChanges, CountWhenTheirTransactionEnds) {
+  const auto answer = [](const Bytes& tag, BytesView state) {
+    return encode_message(wire::backend::command_complete, tag + '\0') + encode_message(wire::backend::ready, state);
+  };
+  RoleChanges changes;
+  for (const char* tag : {"CREATE ROLE", "ALTER ROLE", "DO"}) {
+    EXPECT_FALSE(changes.scan(answer(tag, "T")));
+    EXPECT_TRUE(changes.scan(answer("COMMIT", "I"))) << tag;
+    EXPECT_FALSE(changes.scan(answer("SELECT 1", "I")));
+  }
+}
+
 }  // namespace
 
 }  // namespace asterism::databases

@@ -13,7 +13,7 @@ ClientEnd::ClientEnd(Tunnels& tunnels, NodeId peer, std::shared_ptr<Stream> stre
       role_(std::move(role)),
       is_superuser_(login.is_superuser()) {}
 
-Task<Status> ClientEnd::before_sending() {
+Task<Status> ClientEnd::before_sending(BytesView) {
   if (role_ && (!role_->rights().login || role_->rights().superuser != is_superuser_))
     co_return fail(ErrorCode::unauthorized, "the role has changed");
   sent_at_ = context_.executor.now();
@@ -38,9 +38,10 @@ ServerEnd::ServerEnd(Tunnels& tunnels, NodeId peer, std::unique_ptr<Stream> stre
   ++run_->sessions;
 }
 
-Task<Status> ServerEnd::before_sending() {
+Task<Status> ServerEnd::before_sending(BytesView answers) {
   CO_TRY_STATUS(check_session());
   if (login_.wants_standby()) co_return Status();
+  if (run_->server.context.logins == nullptr && role_changes_.scan(answers)) co_await run_->common_role.renew();
   co_return co_await run_->primary.admit_answers();
 }
 

@@ -13,7 +13,7 @@ class ClientEnd final : public Tunnels::End {
             std::optional<Principal> role, const proto::Login& login);
 
  private:
-  Task<Status> before_sending() override;
+  Task<Status> before_sending(BytesView requests) override;
   Task<Status> before_writing(BytesView& answers) override;
 
   const ServiceContext& context_;
@@ -31,12 +31,13 @@ class ServerEnd final : public Tunnels::End {
   ~ServerEnd() override { --run_->sessions; }
 
  private:
-  Task<Status> before_sending() override;
+  Task<Status> before_sending(BytesView answers) override;
   Task<Status> before_writing(BytesView& requests) override;
   Status check_session() const;
 
   const std::shared_ptr<ServerRun> run_;
   const proto::Login login_;
+  RoleChanges role_changes_;
   const std::string user_fingerprint_ =
       fingerprint_of_user(run_->server.context.access, login_.user());  // at the login
 };

@@ -105,6 +105,7 @@ Task<Status> Sessions::check_route(ServerRun& run, proto::Login& login) {
 
 Task<Result<proto::LoginAnswer>> Sessions::prepare(ServerRun& run, proto::Login& login) {
   CO_TRY_STATUS(co_await check_route(run, login));
+  if (!login.wants_standby()) CO_TRY_STATUS(co_await run.common_role.prepare());
   if (!login.wants_standby() && run.passwords.is_behind()) co_await run.passwords.catch_up();
   // A password that was just set or revoked counts on a standby too, unless that is cut off.
   if (login.wants_standby() && login.asks_for_password() && run.server.group.has_majority())
@@ -126,6 +127,7 @@ Task<Result<proto::LoginAnswer>> Sessions::prepare(ServerRun& run, proto::Login&
   if (login.has_sql_password() && (login.sql_password() != password.stored() || password.has_expired()))
     co_return fail(ErrorCode::invalid_argument, "the role has another password in PostgreSQL, or it has expired");
   if (has_password) login.set_is_superuser(false);
+  if (run.common_role.is_superuser()) login.set_is_superuser(true);
   CO_TRY_STATUS(co_await run.catalog.prepare(login, has_password && user == nullptr));
   for (const proto::Setting& setting : run.server.group.known().settings())
     if (std::ranges::count(tcp_setting_names, setting.name()) > 0) *answer.add_tcp_settings() = setting;

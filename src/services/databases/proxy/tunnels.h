@@ -24,8 +24,8 @@ class Tunnels {
     friend class Tunnels;
 
     // An error of either closes the tunnel.
-    /// Bytes were read from the stream.
-    virtual Task<Status> before_sending() = 0;
+    /// These bytes were read from the stream.
+    virtual Task<Status> before_sending(BytesView bytes) = 0;
     /// These bytes have come from the other end. It may put others in their place, which last until its next call.
     virtual Task<Status> before_writing(BytesView& bytes) = 0;
 

@@ -2,7 +2,7 @@
 // vacancy.
 #pragma once
 
-#include "services/databases/server/catalog.h"
+#include "services/databases/server/common_role.h"
 #include "services/databases/server/primary.h"
 #include "services/databases/server/sql_passwords.h"
 #include "services/databases/server/standby.h"
@@ -20,6 +20,7 @@ struct ServerRun {
   ServerFolder folder{server};
   Standby standby{server, folder};
   Catalog catalog{server};
+  CommonRole common_role{server.context, catalog};
   SqlPasswords passwords{server, catalog};
   Witness witness{server, standby, catalog};
   Primary primary{server, witness};

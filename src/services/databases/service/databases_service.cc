@@ -255,7 +255,7 @@ ServiceDescriptor describe_databases() {
                      .standard = 5433,
                      .clients = "clients of PostgreSQL's replicas",
                      .is_added = true}},
-          .settings = {&programs_folder},
+          .settings = {&programs_folder, &common_superuser},
           .data_folder = "databases",
           .defects = defect::all,
           .make = make_service<DatabasesService>,

@@ -1,0 +1,26 @@
+// The rights of `postgres`, as which all clients act without logins. See docs/internals/databases.md.
+#pragma once
+
+#include "services/databases/server/catalog.h"
+
+namespace asterism::databases {
+
+class CommonRole {
+ public:
+  CommonRole(const ServiceContext& context, Catalog& catalog) : context_(context), catalog_(catalog) {}
+
+  bool is_superuser() const;
+  /// For the primary, before a login: gives the role the rights that fit this node's settings, unless that was done.
+  Task<Status> prepare();
+  /// A client may have changed roles. After a failure the next prepare() tries again.
+  Task<void> renew();
+
+ private:
+  Task<Status> adjust();
+
+  const ServiceContext& context_;
+  Catalog& catalog_;
+  bool is_prepared_ = false, needs_renewal_ = false;
+};
+
+}  // namespace asterism::databases
