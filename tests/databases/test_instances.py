@@ -57,6 +57,21 @@ def test_a_login_needs_only_the_nodes_of_its_instance(tmp_path):
         assert sql(large, "SELECT count(*) FROM pg_database WHERE datname IN ('new', 'billing')", own[0]) == 0
 
 
+def test_a_prepared_transaction_outlasts_a_failover_and_holds_up_a_move(tmp_path):
+    with Cluster(tmp_path / "data", 3, OTHER_PORT_OFFSET) as own:
+        sql(own, "CREATE TABLE paid (n int)")
+        must(own, "db", "settings", "max_prepared_transactions=10")
+        must(own, "db", "restart")
+        sql(own, "BEGIN; INSERT INTO paid VALUES (1); PREPARE TRANSACTION 'payment'")
+        must(own, "db", "instance", "create", "second")
+        assert "prepared transactions" in refusal(own, "move", "shop", "second")
+        primary, other, _ = settled(own)
+        own.kill(primary)
+        assert sql(own, "SELECT count(*) FROM paid", other) == 0
+        sql(own, "COMMIT PREPARED 'payment'", other)
+        assert sql(own, "SELECT count(*) FROM paid", other) == 1
+
+
 def test_a_databases_name_chooses_its_instance(cluster):
     assert settled(cluster)[0] != settled(cluster, name="second")[0]
     must(cluster, "db", "create", "placed", "--instance", "second")

@@ -94,6 +94,12 @@ Task<Status> DatabaseMover::pause(ServerRun& run, const Directory& directory) {
   run.paused_epoch = directory.epoch();
   const Status ended = co_await with_timeout(sessions_end_limit, end_database_sessions(run.catalog, change.name()));
   if (!ended) co_return fail(ErrorCode::unavailable, "its sessions did not end: {}", ended.error().message);
+  // The copy would lack them.
+  CO_TRY(const Bytes prepared,
+         co_await run.catalog.run(fmt::format("SELECT 1 FROM pg_prepared_xacts WHERE database = {} LIMIT 1",
+                                              in_quotes(change.name(), '\''))));
+  if (!prepared.empty())
+    co_return fail(ErrorCode::invalid_argument, "it has prepared transactions: commit them or roll them back");
   co_return Status();
 }
 

@@ -94,6 +94,7 @@ constexpr std::pair<std::string_view, Answer (Statement::*)()> known_statements[
     {"kill_postmaster", &Statement::die},
     {"hang_for_ms", &Statement::hang},
     // Of the node.
+    {"pg_prepared_xacts", &Statement::nothing},
     {"creates_roles", &Statement::nothing},
     {"IDENTIFY_SYSTEM", &Statement::identify_system},
     {"TIMELINE_HISTORY", &Statement::timeline_history},

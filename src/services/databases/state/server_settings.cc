@@ -13,6 +13,7 @@ constexpr NumberSetting own_settings[] = {history_hours, history_mib, max_lag_ms
 /// limits are such that a server still starts.
 constexpr NumberSetting rising_settings[] = {{.name = "max_connections", .standard = 300, .most = 2000},
                                              {.name = "max_locks_per_transaction", .standard = 64, .most = 1024},
+                                             {.name = "max_prepared_transactions", .standard = 0, .most = 2000},
                                              {.name = "max_worker_processes", .standard = 8, .most = 256}};
 /// The beginnings of the names of settings on which replication, the gate or the login depend.
 constexpr std::string_view reserved_settings =
@@ -20,7 +21,7 @@ constexpr std::string_view reserved_settings =
     "exit_on_error external_pid fsync full_page_writes hba_file hot_standby ident_file include jit lc_messages listen_ "
     "log_checkpoints "
     "log_destination log_error_verbosity log_line_prefix log_min_error log_min_messages logging_collector "
-    "max_prepared_ max_replication_ max_slot_ max_wal_senders port primary_ promote_ recovery_ restart_after_crash "
+    "max_replication_ max_slot_ max_wal_senders port primary_ promote_ recovery_ restart_after_crash "
     "restore_command ssl superuser_reserved synchronous_ unix_socket wal_keep_ wal_level wal_receiver_ wal_retrieve_ "
     "wal_sender_ ";
 
