@@ -25,11 +25,15 @@ static std::string read_setting_file(std::string& path) {
 
 static void add_setting_option(CLI::App& up, const ServiceSetting& setting, ClusterOptions& cluster) {
   const std::string name(setting.option), help(setting.help);
-  const auto take = [&setting, &cluster](const auto& value) { cluster.settings[&setting] = fmt::to_string(value); };
+  const auto take = [&setting, &cluster](const auto& value) {
+    const std::string text = fmt::to_string(value);
+    const bool is_bare_flag = setting.type == ServiceSetting::Type::flag && text.empty();
+    cluster.settings[&setting] = is_bare_flag ? "true" : text;
+  };
   CLI::Option* option = setting.type == ServiceSetting::Type::number
                             ? up.add_option_function<uint64_t>(name, take, help)
                             : up.add_option_function<std::string>(name, take, help);
-  if (setting.type == ServiceSetting::Type::flag) option->check(CLI::IsMember({"true", "false"}));
+  if (setting.type == ServiceSetting::Type::flag) option->check(CLI::IsMember({"true", "false"}))->expected(0, 1);
   // A setting whose name ends so holds a document, and its option takes the file.
   if (setting.name.ends_with("_json")) option->transform(CLI::Validator(read_setting_file, ""))->type_name("FILE");
   if (!setting.choices.empty())
