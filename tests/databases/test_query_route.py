@@ -28,6 +28,12 @@ def query(cluster, text, user="admin", status=200, **more):
     return answer.json() if status != 401 else None
 
 
+def test_it_says_that_an_error_undoes_earlier_statements(cluster):
+    notice, = query(cluster, "DELETE FROM salaries; SELECT 1 / 0")["notices"]
+    assert "rolled back" in notice["message"]
+    assert sql(cluster, "SELECT count(*) FROM salaries", **ADMIN) == 1
+
+
 def test_it_has_the_rights_and_the_password_of_its_sender(cluster):
     query(cluster, "SELECT 1", None, 401)
     assert query(cluster, "TABLE salaries")["results"] == [

@@ -11,9 +11,9 @@ const everyMs = 10_000, tablesMax = 200, listSeconds = 5;
 const listTables = `
 SELECT nspname, relname, relkind, pg_get_userbyid(relowner), reltuples::bigint, relpages * current_setting('block_size')::bigint
 FROM pg_catalog.pg_class JOIN pg_catalog.pg_namespace space ON space.oid = relnamespace
-WHERE relkind IN ('r', 'p', 'v', 'm', 'f') AND NOT relispartition AND nspname !~ '^pg_' AND nspname <> 'information_schema'
-  AND has_any_column_privilege(pg_class.oid, 'SELECT')
-ORDER BY nspname IN ('asterism', 'asterism_foreign'), 1, 2`;
+WHERE relkind IN ('r', 'p', 'v', 'm', 'f') AND NOT relispartition AND nspname !~ '^pg_'
+  AND nspname NOT IN ('information_schema', 'asterism_foreign') AND has_any_column_privilege(pg_class.oid, 'SELECT')
+ORDER BY nspname = 'asterism', 1, 2`;
 
 const kinds: Record<string, string> = {r: "table", p: "partitioned table", v: "view", m: "materialized view", f: "foreign table"};
 

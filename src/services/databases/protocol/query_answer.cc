@@ -60,7 +60,11 @@ void QueryAnswer::add(const wire::Message& message) {
       is_complete_ = error_field(message.body, 'V') != "ERROR";
       return;
     case wire::backend::ready:
-      if (message.body != "I") notices_.push_back(own_notice("The transaction was left open, and is rolled back."));
+      if (message.body != "I")
+        notices_.push_back(own_notice("The transaction was left open, and is rolled back."));
+      else if (!error_.is_null() && !results_.empty())
+        notices_.push_back(
+            own_notice("The statements before the error are rolled back, except those before a COMMIT."));
       is_complete_ = true;
       return;
     default:
