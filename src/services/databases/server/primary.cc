@@ -86,8 +86,10 @@ Task<Status> Primary::admit_answers() {
     if (gate_.wants_renewal() || gate_.wants_settling()) server_.group.changed.wake_all();
   }
   const Gate::Ticket ticket = gate_.latest();
-  if (gate_.admits(ticket)) co_return Status();
-  const Status admitted = co_await server_.until([&] { return gate_.admits(ticket) || wal_.is_complete(); });
+  Status admitted;
+  if (!gate_.admits(ticket))
+    admitted = co_await server_.until([&] { return gate_.admits(ticket) || wal_.is_complete(); });
+  if (admitted) ++admissions_;
   co_return wal_.is_complete() ? Status() : admitted;
 }
 
@@ -129,11 +131,11 @@ Task<Status> Primary::shut_down() {
 /// Nodes that stop together all ask. The later ones must need no commit, since the first may be gone by then.
 Task<Status> Primary::save_new_commits() {
   const Semaphore::Permit turn = co_await saving_.acquire();
-  const uint64_t tickets = tickets_;
-  if (tickets == saved_tickets_) co_return Status();
+  const uint64_t admissions = admissions_;
+  if (admissions == saved_admissions_ || wal_.is_complete()) co_return Status();
   CO_TRY_STATUS(co_await with_timeout(server_.patience(), flush_wal()));
   CO_TRY_STATUS(co_await await_group());
-  saved_tickets_ = tickets;
+  saved_admissions_ = admissions;
   co_return Status();
 }
 

@@ -56,9 +56,10 @@ class Primary {
 
   Postmaster& server_;
   Gate gate_;
-  uint64_t tickets_ = 0;          // taken so far
-  uint64_t saved_tickets_ = 0;    // the group has the commits that their answers tell of
-  uint64_t directory_epoch_ = 0;  // the highest that this run has seen; a rescue may have lowered it before
+  uint64_t tickets_ = 0;  // taken so far
+  uint64_t admissions_ = 0;
+  uint64_t saved_admissions_ = 0;  // the group has the commits that their answers tell of
+  uint64_t directory_epoch_ = 0;   // the highest that this run has seen; a rescue may have lowered it before
   Semaphore saving_{1};
   WalReceiver wal_{server_, gate_};
   BaseKeeper bases_;
