@@ -164,7 +164,8 @@ def test_passwords_that_were_ignored_stay_void(tmp_path):
 
 
 @pytest.mark.long
-def test_standbys_that_a_superuser_has_paused_keep_the_primary_and_still_take_over(tmp_path):
+@pytest.mark.parametrize("rows", [1, 150000])
+def test_standbys_that_a_superuser_has_paused_keep_the_primary_and_still_take_over(tmp_path, rows):
     with with_logins(tmp_path, 3) as cluster:
         sql(cluster, "CREATE TABLE loaded (n int)", **ADMIN)
         primary, *standbys = settled(cluster)
@@ -172,10 +173,10 @@ def test_standbys_that_a_superuser_has_paused_keep_the_primary_and_still_take_ov
         wait_until(lambda: command(*check).returncode == 0, 60, "the clearance", every=0.2)
         for node in standbys:
             sql(cluster, "SELECT pg_wal_replay_pause()", node, REPLICA, **ADMIN)
-        sql(cluster, "INSERT INTO loaded SELECT generate_series(1, 150000)", **ADMIN)
+        sql(cluster, f"INSERT INTO loaded SELECT generate_series(1, {rows})", **ADMIN)
         wait_until(lambda: "is behind with the replay" in command(*check).stdout, 10, "the obstacle", every=0.2)
         cluster.kill(primary)
-        assert sql(cluster, "SELECT count(*) FROM loaded", standbys[0], **ADMIN) == 150000
+        assert sql(cluster, "SELECT count(*) FROM loaded", standbys[0], **ADMIN) == rows
 
 
 def test_a_login_that_undoes_nosuperuser_warns(cluster):

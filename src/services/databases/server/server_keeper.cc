@@ -277,6 +277,7 @@ Report ServerKeeper::report() const {
   if (run_->epoch != 0) report.set_epoch(run_->epoch);
   if (const auto percent = run_->standby.unpacked_percent()) report.set_unpacked_percent(*percent);
   report.set_replayed(run_->standby.replayed());
+  report.set_is_stalled(run_->role == Report::STANDBY && run_->standby.is_stalled());
   report.set_sessions(run_->sessions);
   report.set_is_late(run_->following_since && context_.executor.now() - *run_->following_since > late_start);
   report.set_needs_restart(run_->role == Report::PRIMARY && run_->server.needs_restart());

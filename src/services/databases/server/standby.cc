@@ -9,7 +9,7 @@ namespace asterism::databases {
 
 /// No commit waits for a standby, so it gets the WAL of many at once.
 static constexpr Duration sending_pause = 5ms;
-static constexpr Duration catch_up_limit = 5s;
+static constexpr Duration catch_up_limit = 5s, stall_time = 5s;
 
 static Bytes ready_message() { return encode_message(wire::backend::ready, "I"); }
 
@@ -48,6 +48,10 @@ bool Standby::has_replayed_all() const {
   return check_source() && is_behind_last_record(group_.map(), group_.known(), replayed_).value_or(false);
 }
 
+bool Standby::is_stalled() const {
+  return replayed_ < sent_ && server_.context.executor.now() - progress_at_ > stall_time && !has_replayed_all();
+}
+
 /// The WAL may end within a record for long, while a transaction is open.
 bool Standby::has_replayed(const Instance& fetched) const {
   return replayed_ >= fetched.wal_end() || (group_.has_wal_of(fetched) && has_replayed_all());
@@ -84,7 +88,9 @@ Task<Status> Standby::converse(Link& link) {
     CO_TRY(const wire::Message message, co_await link.receive());
     if (message.type == wire::frontend::terminate) co_return Status();
     if (message.type == wire::frontend::copy_data) {
-      replayed_ = decode_replayed(message.body).value_or(replayed_);
+      const uint64_t replayed = decode_replayed(message.body).value_or(replayed_);
+      if (replayed != replayed_) progress_at_ = server_.context.executor.now();
+      replayed_ = replayed;
       group_.changed.wake_all();
       continue;
     }
@@ -149,6 +155,8 @@ Task<void> Standby::send_timeline(Link& link, uint32_t timeline, uint64_t positi
     const Result<Bytes> wal = co_await next_wal(timeline, position);
     if (!wal) co_return server_.end(wal.error());
     if (wal->empty()) break;
+    if (replayed_ >= sent_) progress_at_ = server_.context.executor.now();
+    sent_ = position + wal->size();
     if (!co_await link.send(WalData{.position = position, .wal = *wal}.encode())) co_return;
     position += wal->size();
     if (position == group_.known().wal_end()) co_await sleep_for(sending_pause);

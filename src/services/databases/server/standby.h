@@ -21,6 +21,8 @@ class Standby {
   /// Errors: wrong_epoch if the replica is gone, or its data was replaced.
   Status check_source() const;
   bool has_replayed_all() const;
+  /// It has had WAL for seconds, and has replayed none of it.
+  bool is_stalled() const;
   /// Waits until the server has all that was committed `max_lag` before the call. Errors: timeout, wrong_epoch.
   Task<Status> catch_up(Duration max_lag);
 
@@ -42,6 +44,8 @@ class Standby {
   std::optional<uint32_t> unpacked_percent_;
   uint64_t generation_ = 0;  // of the data that it was built from
   uint64_t replayed_ = 0;
+  uint64_t sent_ = 0;
+  Instant progress_at_{0};             // when it has last replayed WAL, or had none to replay
   uint64_t whole_end_ = 0;             // a record ends here, so no failover drops the WAL before it
   std::optional<Instant> current_at_;  // the server has all that was committed before this time
   TaskGroup sending_;

@@ -31,7 +31,8 @@ std::optional<NodeData::Lack> lack_in(const Instance& instance, const Report& se
     if (server.trouble().empty()) return Lack{.what = "is starting a server of PostgreSQL"};
     return Lack{.what = "cannot start a server of PostgreSQL: see asterism db status", .lasts = true};
   }
-  if (server.role() == Report::STANDBY && instance.wal_end() > server.replayed() + ready_lag_bytes_max)
+  const bool is_behind = server.is_stalled() || instance.wal_end() > server.replayed() + ready_lag_bytes_max;
+  if (server.role() == Report::STANDBY && is_behind)
     return Lack{.what = "is behind with the replay of PostgreSQL's WAL: see asterism db status"};
   // Another node's server would be built from that base backup.
   const Testimony::Verdict verdict = server.on_newest_base().verdict();
