@@ -115,8 +115,8 @@ void print_db_attached(const boost::json::object& answer) {
   print_line(fmt::format("the schema asterism shows {} tables and views", integer_member(answer, "relations")));
   if (flag_member(answer, "needs_mapping"))
     print_line(
-        "each role gives its password once:\n"
-        "  CREATE USER MAPPING FOR CURRENT_USER SERVER asterism OPTIONS (password '…')");
+        "each role gives its name and password once:\n"
+        "  CREATE USER MAPPING FOR CURRENT_USER SERVER asterism OPTIONS (user '…', password '…')");
 }
 
 void print_db_done(const boost::json::object&) { print_line("done"); }
