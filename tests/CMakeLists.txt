@@ -96,7 +96,7 @@ python_test(log.assigned_groups 240 log tests/log/test_assigned_groups.py tests/
             tests/log/test_offsets_topic.py)
 python_test(log.share_groups 240 log tests/log/test_share_groups.py)
 python_test(log.members 180 log tests/log/test_members.py tests/log/test_login.py tests/log/test_damage.py)
-python_test(log.admin 120 log tests/log/test_admin.py)
+python_test(log.admin 120 log tests/log/test_admin.py tests/log/test_verify.py)
 python_test(log.compaction 180 log tests/log/test_compaction.py -m "not long")
 python_test(log.transactions 240 log tests/log/test_transactions.py)
 python_test(log.old_segments 240 log tests/log/test_old_segments.py)

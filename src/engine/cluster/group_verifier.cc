@@ -114,6 +114,9 @@ Task<std::string> GroupVerifier::compare(ShardId id, Instant deadline) {
           into = co_await std::move(asked);
         }(ask(replicas[i], id, group::LogIndex{index + ahead}, deadline), digests[i]));
       co_await asking.join();
+      // A replica that has just started may be at index 0, which the others take for "now".
+      for (Result<Bytes>& each : digests)
+        if (each && ByteReader(*each).varint() > index + ahead) each = fail(ErrorCode::wrong_epoch, "{}", is_ahead);
     }
     const auto odd = std::ranges::find_if(digests, [&](const auto& each) { return !each || *each != *digests[0]; });
     if (odd == digests.end()) co_return std::string();
