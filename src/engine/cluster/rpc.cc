@@ -7,6 +7,7 @@
 
 #include "engine/base/retry.h"
 #include "engine/base/utf8.h"
+#include "engine/cluster/cluster_state.h"
 #include "engine/cluster/rpc_frame.h"
 #include "engine/cluster/rpc_methods.h"
 #include "engine/runtime/channel.h"
@@ -290,7 +291,7 @@ void Rpc::reset(NodeId node) {
     if (Peer* peer = find(node, lane); peer != nullptr && peer->stream != nullptr) peer->stream->close();
 }
 
-/// The node has accepted a new connection, so it may have lost power and started again. A frame on the older
+/// The node has accepted or opened a new connection, so it may have lost power and started again. A frame on the older
 /// connection finds that out before a request does.
 void Rpc::check_data_lane(NodeId node) {
   Peer* peer = find(node, Lane::data);
@@ -587,6 +588,8 @@ Task<void> Rpc::serve(std::unique_ptr<Stream> stream) {
         if (!addresses_.contains(from) && !header.host().empty() && header.port() <= UINT16_MAX)
           set_peer(from, {header.host(), static_cast<uint16_t>(header.port())});
         tell_sign(from, true);
+        // In a large cluster this node may never ping the caller, which is what checks that connection in a small one.
+        if (addresses_.size() >= small_cluster_nodes) check_data_lane(from);
         connection->push(hello, Bytes(), RpcPriority::control);
         continue;
       }

@@ -101,6 +101,17 @@ struct Cluster {
   }
 };
 
+TEST(Rpc, InALargeClusterANodeThatCallsAfterAPowerCutIsReachedAtTheFirstAttempt) {
+  Cluster cluster(14);
+  ASSERT_TRUE(cluster.call(0, 2, echo, "before")->ok());
+  cluster.machine(1).crash(sim::Crash::power);
+  cluster.machine(1).start();
+  cluster.introduce(1);
+  ASSERT_TRUE(cluster.call(1, 1, echo, "back")->ok());
+  cluster.simulation.run_for(1s);
+  EXPECT_TRUE(cluster.call(0, 2, echo, "after")->ok());
+}
+
 TEST(Rpc, AnUnusedConnectionEndsAndNoCallFailsForIt) {
   Cluster cluster;
   // One of these begins at any stage of the closing.
