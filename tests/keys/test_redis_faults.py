@@ -185,6 +185,8 @@ def test_the_cluster_moves_other_shards_away_from_a_hot_one_while_a_node_joins(t
             for _ in range(100):
                 pipeline.set("hot" if choose.random() < 0.1 else f"{{hot}}{choose.randrange(5000)}", "x")
             pipeline.execute()
+            # Python's requests alone keep a fast node barely busy enough for any shard to count as hot.
+            client.eval("for _ = 1, 1000 do redis.call('set', KEYS[1], 'x') end", 1, "hot")
             for _ in range(4):
                 client.incr(f"other{choose.randrange(1000)}")
                 increments.append(1)
@@ -206,7 +208,7 @@ def test_the_cluster_moves_other_shards_away_from_a_hot_one_while_a_node_joins(t
         wait_until(is_alone, 120, "the balancer", every=0.5)
         # Status waits only a moment for the figures of the busiest node.
         hot = wait_until(lambda: json.loads(command("status", "--json", "--data", cluster.data).stdout).get("hot"), 30,
-                         "status to name a hot shard")
+                         "status to name a hot shard", every=0.2)
         assert len(hot) == 1 and "shard 6 of Redis's keys" in hot[0]["what"] and 'hottest keys: "hot"' in hot[0]["what"]
         stopping.set()
         for thread in threads:
