@@ -41,6 +41,7 @@ def test_bullmq_on_both_ports_with_ioredis_and_node_redis(cluster):
 def test_ioredis_follows_sentinel(cluster):
     install(CLIENTS, FOLDER)
     victim = primary(cluster)
+    assert all(node["redis_sentinel"] for node in cluster.nodes), cluster.log_tails()
     sentinels = [f"{node['address']}:{node['redis_sentinel']}" for node in cluster.nodes]
     with running("timeout", "90", "node", "sentinel.mjs", *sentinels, cwd=FOLDER, stdout=subprocess.PIPE) as program:
         assert program.stdout.readline() == "working\n"

@@ -50,9 +50,15 @@ def reserve(port):
     """The kernel gives a bound port to no outgoing connection. A node can still listen on it."""
     holder = socket.socket()
     holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-    with contextlib.suppress(OSError):  # another process of this suite has a cluster there
-        holder.bind(("127.0.0.1", port))
-    return holder
+    # A closed connection keeps its port for a minute. A suite's further processes may find its cluster there.
+    end = time.monotonic() + (65 if _claim.getsockname() else 0)
+    while True:
+        with contextlib.suppress(OSError):
+            holder.bind(("127.0.0.1", port))
+            return holder
+        if time.monotonic() >= end:
+            return holder
+        time.sleep(0.2)
 
 
 # With an offset, Sentinel's port lies among the ephemeral ones.
