@@ -2,6 +2,7 @@
 // (docs/internals/backups.md#resting).
 #pragma once
 
+#include "engine/base/time.h"
 #include "engine/cluster/feature_level.h"
 #include "engine/cluster/metadata_log.h"
 
