@@ -386,7 +386,9 @@ int Sandbox::end_protected(lua_State* state, int status, lua_KContext outside) {
   luaL_checkstack(state, 2, "too many results");
   if (status == LUA_ERRMEM) {
     lua_settop(state, 1);
-    push_text(state, of(state).refusal_);
+    Sandbox& sandbox = of(state);
+    sandbox.pushed_refusal_ = sandbox.refusal_;
+    push_text(state, sandbox.pushed_refusal_);
   }
   lua_pushboolean(state, status == LUA_OK || status == LUA_YIELD);
   lua_replace(state, 1);

@@ -147,6 +147,8 @@ class Sandbox {
   Result<Reply> reply_{std::unexpect};
   Bytes scratch_;
   std::string refusal_;  // why the latest allocation has failed
+  /// A copy for Lua, whose allocation for it may replace `refusal_`. A local one would leak at Lua's error.
+  std::string pushed_refusal_;
 };
 
 }  // namespace asterism::applications::lua
