@@ -40,7 +40,7 @@ std::string without_dot_segments(std::string_view path) {
     if (segment == ".." && kept.size() > root_segments) kept.pop_back();
     if (!ends_with_dots) kept.push_back(segment);
   }
-  if (ends_with_dots) kept.emplace_back();
+  if (ends_with_dots) kept.emplace_back("");
   return fmt::to_string(fmt::join(kept, "/"));
 }
 
