@@ -16,7 +16,11 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   }
   if (Outcome outcome; outcome.decode(bytes)) {
     proto::Outcome generated;
-    ASSERT(generated.ParseFromString(outcome.encode()) && generated.SerializeAsString() == outcome.encode());
+    ASSERT(generated.ParseFromString(outcome.encode()));
+    // These fields are not in the order of their numbers. That stays, since replicas of all releases store outcomes.
+    const bool is_in_order = !(outcome.has_invalidations && outcome.lacks_replies());
+    ASSERT(is_in_order ? generated.SerializeAsString() == outcome.encode()
+                       : std::ranges::is_permutation(generated.SerializeAsString(), outcome.encode()));
     ASSERT(generated.replies() == outcome.replies && generated.version() == outcome.version);
   }
   if (const Result<Page> page = Page::decode(Bytes(bytes))) {
