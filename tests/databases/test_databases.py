@@ -92,8 +92,14 @@ def test_a_replica_is_stale_unless_its_lag_is_bounded(cluster):
 
 def test_a_reader_with_a_bounded_lag_does_not_wait_for_an_open_transaction(cluster):
     """The server flushes such WAL up to the end of a page, within a record."""
-    standby = settled(cluster)[1]
-    with connect(cluster) as writer, connect(cluster, standby, REPLICA, options="-c asterism.max_lag_ms=0") as fresh:
+    def session_at_a_standby():
+        """The primary stands in while a standby is not ready, as after a cut."""
+        session = connect(cluster, settled(cluster)[1], REPLICA, options="-c asterism.max_lag_ms=0")
+        if session.execute("SELECT pg_is_in_recovery()").fetchone()[0]:
+            return session
+        session.close()
+
+    with wait_until(session_at_a_standby, 60, "a standby", every=0.2) as fresh, connect(cluster) as writer:
         writer.execute("BEGIN")
         for _ in range(3):
             end, = writer.execute("SELECT pg_logical_emit_message(true, '', repeat('x', 2 << 20))").fetchone()
