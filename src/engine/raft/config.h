@@ -52,9 +52,11 @@ struct Config {
   /// Two followers for which this is true get the same appends at the same time, so that the host can send one for
   /// both. For that either may pass the bounds above twofold. Null, or it outlives the Raft.
   const std::function<bool(NodeId, NodeId)>* are_far_neighbours = nullptr;
-  /// Whether a commit of ordinary entries gets a message of its own. Otherwise a follower learns of it with the next
-  /// append or heartbeat, unless it has asked for a read index.
-  bool announces_commits = true;
+  /// Saves followers that serve nobody their wake-ups. They learn of a commit with the next append or heartbeat. One
+  /// that the last commit did not need gets one append in a tick, or one for max_append_bytes. Neither holds for new
+  /// terms and configurations, nor for a follower that has asked for a read index within reader_ticks.
+  bool followers_may_lag = false;
+  uint32_t reader_ticks = 100;
   /// One append carries at most this, but at least one entry.
   uint64_t max_append_bytes = 256 << 10;
   /// One take() hands over committed entries up to this, but at least one.

@@ -516,6 +516,8 @@ void Host::take_snapshot(Group& group) {
   group.wants_snapshot = map != nullptr && (map->holds_much() || is_being_read);
   if (group.wants_snapshot) return begin_checkpoint(group);
   ++counters_.snapshots;
+  group.raft->send_held_back();
+  if (group.raft->has_output()) touch(group);
   group.work_since_snapshot = {};
   KeptLog* kept = group.machine.kept_log();
   Result<Bytes> made = group.make_snapshot();

@@ -184,7 +184,7 @@ void Host::start_group(const GroupPtr& group) {
   config.heartbeat_ticks = options_.heartbeat_ticks;
   config.pace = options_.first_pace;
   config.quiesce_after_ticks = options_.quiesce_after_ticks;
-  config.announces_commits = !group->machine.followers_may_lag();
+  config.followers_may_lag = group->machine.followers_may_lag();
   config.are_far_neighbours = &are_far_neighbours_;
   config.recovering = log.hard_state().recovering;
   config.incarnation = static_cast<uint64_t>(std::max<int64_t>(clock_.wall_now().us, 1));

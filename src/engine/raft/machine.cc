@@ -56,6 +56,7 @@ void Raft::Machine::tick_leader() {
     quorum_check();
     if (!is_leader()) return;
   }
+  send_held_back();
   tick_transfer();
   tick_snapshots();
   ++idle_ticks_;
@@ -335,6 +336,7 @@ void Raft::Machine::report_unreachable(NodeId node) {
   if (Progress* peer = find_progress(node)) {
     if (peer->state == ProgressState::replicate) peer->to_probe();
     peer->unreachable = true;
+    send_held_back();
   }
   if (!resting_) return;
   if (is_leader()) return wake();

@@ -35,6 +35,7 @@ class Raft::Machine {
   // replication.cc
   Result<LogIndex> propose(std::span<const Buffer> payloads);
   void log_readable();
+  void send_held_back();
 
   // membership.cc
   Result<LogIndex> propose_config_change(ConfigurationTarget target);
@@ -151,7 +152,8 @@ class Raft::Machine {
   Progress* find_progress(NodeId node);
   LogIndex append_as_leader(EntryKind kind, Buffer payload);
   void broadcast_append();
-  void announce_commit(Progress& to);
+  void replicate_to(Progress& to);
+  bool may_lag(const Progress& peer) const;
   bool send_append(Progress& to, bool even_empty);
   void repeat_for_neighbours(const Message& append, uint64_t bytes);
   void broadcast_heartbeat(bool quiesce);

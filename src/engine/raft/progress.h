@@ -25,10 +25,12 @@ struct Progress {
   bool recovering = false;   // must not be counted
   bool reluctant = false;    // would refuse to take over
   bool unreachable = false;  // as the host said, until it is heard from: the group may rest without it
+  bool is_spare = false;     // the last commit did not need it
+  uint32_t hold_bytes = 0;   // of entries, which may still be held back since it has had its append of this tick
   LogIndex match;            // known to be durable there
   LogIndex next;             // to send next
   LogIndex commit_sent;
-  LogIndex commit_awaited;  // by its latest read
+  uint64_t reads_until_tick = 0;
   uint64_t life = 0;
   uint64_t acked_round = 0;
   uint32_t acked_pace = 1;  // with which it acknowledged that round

@@ -46,6 +46,7 @@ void Raft::send_snapshot_chunk(NodeId to, const SnapshotMeta& meta, uint64_t off
 }
 void Raft::snapshot_received(const SnapshotMeta& meta, bool intact) { machine_->snapshot_received(meta, intact); }
 void Raft::log_readable() { machine_->log_readable(); }
+void Raft::send_held_back() { machine_->send_held_back(); }
 void Raft::report_unreachable(NodeId node) { machine_->report_unreachable(node); }
 void Raft::report_reachable(NodeId node) { machine_->report_reachable(node); }
 Output Raft::take() { return machine_->take(); }

@@ -93,6 +93,8 @@ class Raft {
   void snapshot_received(const SnapshotMeta& meta, bool intact);
   /// LogView::entries() can answer now what it could not before.
   void log_readable();
+  /// Sends now what waits for followers that may lag (config.h). Call it before the log is cut.
+  void send_held_back();
   /// The node-level connection to a peer broke or does not answer. Must be called for the leader of a quiet group.
   /// A group may come to rest without it.
   void report_unreachable(NodeId node);

@@ -226,7 +226,8 @@ SimulatedGroup::Options options(uint32_t nodes, uint32_t voters, uint64_t seed) 
   o.config.max_append_bytes = 64 + seed % 100;
   o.config.max_apply_bytes = 64 + seed % 100;
   o.config.quiesce_after_ticks = seed % 7 == 0 ? 3 : 0;
-  o.config.announces_commits = seed % 11 > 3;
+  o.config.followers_may_lag = seed % 11 <= 3;
+  o.config.reader_ticks = 5;
   if (seed % 5 == 0) o.configuration.priorities = {{NodeId{1}, 2}, {NodeId{2}, 1}};
   return o;
 }

@@ -53,9 +53,9 @@ void Raft::Machine::answer_read(const PendingRead& read, bool ok) {
     out_.reads.push_back({read.context, ok, ok ? read.index : LogIndex{}});
     return;
   }
-  if (Progress* reader = find_progress(read.from); ok && reader != nullptr && !config_.announces_commits) {
-    reader->commit_awaited = std::max(reader->commit_awaited, read.index);
-    announce_commit(*reader);
+  if (Progress* reader = find_progress(read.from); ok && reader != nullptr && config_.followers_may_lag) {
+    reader->reads_until_tick = now_ + config_.reader_ticks;
+    replicate_to(*reader);
   }
   send({.kind = MessageKind::read_index_reply,
         .to = read.from,

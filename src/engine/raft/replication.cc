@@ -33,24 +33,35 @@ LogIndex Raft::Machine::append_as_leader(EntryKind kind, Buffer payload) {
   Entry entry{.term = hard_.term, .index = index, .kind = kind, .payload = std::move(payload)};
   proposed_.push_back({index, entry.cost()});
   uncommitted_bytes_ += entry.cost();
+  for (Progress& peer : progress_) peer.hold_bytes -= std::min<uint64_t>(peer.hold_bytes, entry.cost());
   log_.append(std::move(entry));
   idle_ticks_ = 0;
   return index;
 }
 
 void Raft::Machine::broadcast_append() {
-  for (Progress& peer : progress_) {
-    if (peer.node == config_.id) continue;
-    while (send_append(peer, false)) {
-    }
-    announce_commit(peer);
-  }
+  for (Progress& peer : progress_)
+    if (peer.node != config_.id) replicate_to(peer);
 }
 
-void Raft::Machine::announce_commit(Progress& to) {
-  const LogIndex urgent = std::max({to.commit_awaited, term_start_, history_.latest().index});
-  if (!config_.announces_commits && to.commit_sent >= urgent) return;
-  if (to.commit_sent < std::min(hard_.commit, to.match)) send_append(to, true);
+void Raft::Machine::send_held_back() {
+  for (Progress& peer : progress_)
+    if (std::exchange(peer.hold_bytes, 0) > 0) replicate_to(peer);
+}
+
+bool Raft::Machine::may_lag(const Progress& peer) const {
+  const bool knows_changes = peer.commit_sent >= std::max(term_start_, history_.latest().index);
+  return config_.followers_may_lag && knows_changes && now_ >= peer.reads_until_tick && !transfer_to_;
+}
+
+void Raft::Machine::replicate_to(Progress& to) {
+  if (to.is_spare && to.hold_bytes > 0 && to.state == ProgressState::replicate && may_lag(to)) return;
+  const LogIndex first = to.next;
+  while (send_append(to, false)) {
+  }
+  if (config_.followers_may_lag && to.next > first)
+    to.hold_bytes = to.next > log_.last_index() ? static_cast<uint32_t>(config_.max_append_bytes) : 0;
+  if (!may_lag(to) && to.commit_sent < std::min(hard_.commit, to.match)) send_append(to, true);
 }
 
 // True where more may follow at once.
@@ -155,9 +166,7 @@ void Raft::Machine::on_append_reply(const Message& m) {
   if (!is_leader()) return;
   from = find_progress(m.from);
   if (from == nullptr) return;
-  while (send_append(*from, false)) {
-  }
-  announce_commit(*from);
+  replicate_to(*from);
   if (transfer_to_ == m.from && from->match == log_.last_index()) send_timeout_now(m.from);
 }
 
@@ -185,6 +194,10 @@ void Raft::Machine::on_heartbeat_reply(const Message& m) {
   }
   confirm_reads();
   from->reluctant = m.done;
+  // In a busy group the next append follows soon, and the heartbeat has told the commit.
+  const bool keeps_up = from->state == ProgressState::replicate && from->match + 1 == from->next && !m.recovering;
+  const bool awaits_nothing = from->hold_bytes > 0 || from->match == log_.last_index();
+  if (keeps_up && awaits_nothing && may_lag(*from) && idle_ticks_ <= config_.heartbeat_ticks) return;
   // Something sent earlier may be lost: an empty append asks where the follower is.
   bool behind = from->match < log_.last_index() || from->commit_sent < hard_.commit || m.recovering;
   from->probe_sent = false;
@@ -208,6 +221,7 @@ void Raft::Machine::maybe_commit() {
   })};
   if (reached <= hard_.commit || log_.term(reached) != hard_.term) return;
   commit_to(reached);
+  for (Progress& peer : progress_) peer.is_spare = peer.match < reached;
   start_early_reads();
   configuration_committed();
   if (is_leader()) broadcast_append();

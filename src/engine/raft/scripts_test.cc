@@ -82,7 +82,8 @@ class Script {
     o.config.pre_vote = option("pre_vote", "on") == "on";
     o.config.check_quorum = option("check_quorum", "on") == "on";
     o.config.lease_reads = option("lease", "off") == "on";
-    o.config.announces_commits = option("announce", "on") == "on";
+    o.config.followers_may_lag = option("lag", "off") == "on";
+    o.config.reader_ticks = 3;
     o.config.quiesce_after_ticks = number(option("quiesce", "0"));
     o.config.max_inflight_appends = number(option("inflight", "64"));
     o.config.max_append_bytes = number(option("append_bytes", "262144"));

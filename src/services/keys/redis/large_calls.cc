@@ -93,6 +93,9 @@ Task<Result<OutcomePtr>> LargeCalls::complete(uint32_t group, const Calls& calls
 /// has none, or one that lags.
 Task<OutcomePtr> LargeCalls::read_here(uint32_t group, const Calls& calls, uint64_t version) {
   constexpr Duration lag_limit = 2s, lag_poll = 2ms;
+  // The primary may not have told it of the last commit yet.
+  if (const Machine* own = groups_.replica(group); own != nullptr && own->head().version < version)
+    (void)co_await with_timeout(lag_limit, context_.member.local_groups.read_barrier(groups_.set().id(group)));
   for (const Instant until = context_.executor.now() + lag_limit;; co_await sleep_for(lag_poll)) {
     const Machine* own = groups_.replica(group);
     if (own == nullptr || context_.executor.now() >= until) co_return nullptr;

@@ -43,6 +43,8 @@ class Machine final : public GroupMachine {
 
   group::Activity activity() const override { return hot_keys_.activity(shared_.clock.now()); }
   bool gives_way() const override { return true; }
+  /// Feeds and Sentinel's clients read the standalone server's replicas.
+  bool followers_may_lag() const override { return number() != standalone_group; }
   const Head& head() const { return head_; }
   void reset_counts() { committer_.counts = {}; }
   /// Errors: unavailable, while a backup is being restored.

@@ -9,6 +9,7 @@ namespace {
 constexpr RpcMethod version_rpc = 801, stale_read_rpc = 810;
 /// The primary answers instead of a replica that takes longer.
 constexpr Duration stale_read_limit = 1s;
+constexpr Duration barrier_every = 1s;
 constexpr Duration measure_every = 100ms, measure_limit = 1s, applied_poll = 10ms, version_limit = 200ms;
 
 }  // namespace
@@ -68,10 +69,23 @@ const Machine* Replicas::for_stale_read(uint32_t group) {
   const Machine* replica = groups_.replica(group);
   // A replica that is still being filled has no version.
   if (replica == nullptr || replica->head().version == 0) return nullptr;
+  keep_current(group);
   Freshness& known = freshness_[group];
   const bool is_due = !known.measured_at || context_.executor.now() - *known.measured_at >= measure_every;
   if (is_due && !std::exchange(known.is_measuring, true)) tasks_.spawn(measure_in_background(group));
   return staleness_max_ == 0s || staleness(group).value_or(Duration::max()) <= staleness_max_ ? replica : nullptr;
+}
+
+/// A primary lets those replicas lag that ask for no barriers.
+void Replicas::keep_current(uint32_t group) {
+  Instant& next = freshness_[group].next_barrier;
+  if (group == standalone_group || context_.executor.now() < next) return;
+  next = context_.executor.now() + barrier_every;
+  tasks_.spawn(ask_for_barrier(groups_.set().id(group)));
+}
+
+Task<void> Replicas::ask_for_barrier(ShardId group) {
+  (void)co_await with_timeout(barrier_every, context_.member.local_groups.read_barrier(group));
 }
 
 std::optional<Duration> Replicas::staleness(uint32_t group) const {
@@ -101,8 +115,10 @@ Task<void> Replicas::measure_in_background(uint32_t group) {
 }
 
 Task<Result<Bytes>> Replicas::tell_version(RpcRequest request) {
-  const Machine* replica = groups_.replica(static_cast<uint32_t>(ByteReader(request.payload).varint()));
+  const auto group = static_cast<uint32_t>(ByteReader(request.payload).varint());
+  const Machine* replica = groups_.replica(group);
   if (replica == nullptr) co_return fail(ErrorCode::not_found, "this node has no replica of the group");
+  keep_current(group);
   Bytes version;
   ByteWriter(version).varint(replica->head().version);
   co_return version;

@@ -37,8 +37,11 @@ class Replicas {
   struct Freshness {
     std::optional<Instant> complete_at, measured_at;
     bool is_measuring = false;
+    Instant next_barrier{0};
   };
 
+  void keep_current(uint32_t group);
+  Task<void> ask_for_barrier(ShardId group);
   Task<void> measure_in_background(uint32_t group);
   Task<OutcomePtr> read_own(uint32_t group, const Calls& calls);
   Task<Result<Bytes>> serve_stale_read(RpcRequest request);

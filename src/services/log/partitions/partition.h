@@ -157,6 +157,7 @@ class Partition final : public group::StateMachine {
   Status restore(BytesView snapshot) override;
   group::KeptLog* kept_log() override { return &log_; }
   Bytes start_snapshot() const override;
+  bool followers_may_lag() const override { return true; }
 
  private:
   struct Recent {
@@ -208,6 +209,7 @@ class Partition final : public group::StateMachine {
   AbortedIndex aborted_;
   std::deque<Recent> recent_;
   std::vector<Watcher*> watchers_;
+  Instant next_barrier_{0};  // of a follower that serves consumers
 
   // While it leads.
   group::Term ready_in_;      // everything of earlier terms is applied

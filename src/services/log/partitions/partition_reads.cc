@@ -11,11 +11,16 @@ namespace asterism::log {
 using kafka::RecordBatch;
 using namespace partition_entry;
 
-constexpr Duration catch_up_limit = 1s;
+constexpr Duration catch_up_limit = 1s, barrier_every = 1s;
 constexpr uint64_t search_bytes = 1 << 20;
 constexpr size_t sample_reads_max = 1000;
 
 Task<Answer<void>> Partition::fetch(uint64_t offset, uint64_t max_bytes, Fetched& into) {
+  // A follower that asks for barriers is kept up to date. The answer is not needed.
+  if (executor_.now() >= next_barrier_ && !leads()) {
+    next_barrier_ = executor_.now() + barrier_every;
+    (void)co_await with_timeout(1us, groups_.read_barrier(group_));
+  }
   // A new leader may have to apply first what consumers got from the one before.
   if (offset > end() && !co_await with_timeout(catch_up_limit, groups_.read_barrier(group_)))
     co_return refuse(LogError::not_leader);
