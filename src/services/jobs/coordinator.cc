@@ -15,7 +15,8 @@ constexpr FeatureLevel attempt_ids_feature_level = 9;
 
 Coordinator::Coordinator(ServiceContext& context, JobGroup& group)
     : context_(context), group_(group), tasks_(context.executor) {
-  context.member.rpc.handle(method::attempt_ended, [this](RpcRequest) {
+  context.member.rpc.handle(method::attempt_ended, [this](RpcRequest request) {
+    with_ended_attempts_.insert(request.from);
     wake();
     return finished(Result<Bytes>());
   });
@@ -42,11 +43,18 @@ Task<void> Coordinator::run() {
   }
 }
 
+/// Between the rounds that ask all nodes, only those with orders or news are asked. Otherwise each task would cost a
+/// request to every node.
 Task<void> Coordinator::coordinate() {
-  while (true) {
+  for (Instant next_full_round = context_.executor.now();;) {
+    const bool asks_all = context_.executor.now() >= next_full_round;
+    if (asks_all) next_full_round = context_.executor.now() + round_every;
     TaskGroup asking(context_.executor);
     std::erase_if(reports_, [this](const auto& each) { return !context_.member.cluster.node({each.first}); });
-    for (const NodeInfo* node : context_.member.cluster.nodes_and_joiners()) asking.spawn(exchange(node->id));
+    for (const NodeInfo* node : context_.member.cluster.nodes_and_joiners())
+      if (asks_all || orders_.contains(node->id.value) || with_ended_attempts_.contains(node->id))
+        asking.spawn(exchange(node->id));
+    with_ended_attempts_.clear();
     co_await asking.join();
     orders_.clear();
     const bool recorded = (co_await record_ends()).has_value();
@@ -54,7 +62,7 @@ Task<void> Coordinator::coordinate() {
     if (!group_.is_leader()) co_return;
     if (jobs == nullptr) co_return announce_cleaning();
     if (recorded) decide(*jobs);
-    if (orders_.empty()) co_await wakeup_.wait(round_every);
+    if (orders_.empty()) co_await wakeup_.wait(next_full_round - context_.executor.now());
   }
 }
 

@@ -44,6 +44,7 @@ class Coordinator {
   NodeReports reports_;
   std::map<uint32_t, Instant> answered_;
   std::map<uint32_t, proto::Orders> orders_;
+  std::set<NodeId> with_ended_attempts_;  // since they were last asked
   std::map<uint64_t, Work> work_;
   TaskGroup tasks_;
 };
