@@ -3,6 +3,7 @@
 #include <dirent.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/uio.h>
@@ -129,6 +130,8 @@ Result<Descriptor> open_direct(int descriptor, const std::string& path) {
   if (direct.get() < 0) return failure("open " + path);
   return direct;
 }
+
+bool try_lock_file(int descriptor) { return ::flock(descriptor, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK; }
 
 Status write_direct(int descriptor, BytesView blocks, uint64_t offset, const std::string& path) {
   return write_vectors({{const_cast<char*>(blocks.data()), blocks.size()}}, path,

@@ -45,6 +45,8 @@ Status write_zeros_at(int descriptor, uint64_t offset, uint64_t size, const std:
 Status write_where_told(int descriptor, const std::string& path);
 /// A second descriptor of a file, for writes that go past the page cache (O_DIRECT). Not all file systems have them.
 Result<Descriptor> open_direct(int descriptor, const std::string& path);
+/// Takes the file's advisory lock until the descriptor is closed. False only where another holds it.
+bool try_lock_file(int descriptor);
 /// Writes whole blocks from aligned memory and makes them durable.
 Status write_direct(int descriptor, BytesView blocks, uint64_t offset, const std::string& path);
 /// Has the disk begin to write the file's dirty pages. Errors are left to the next sync.

@@ -85,7 +85,7 @@ int run_import(ImportArguments& given) {
   print_error(done->error().message);
   if (run.added_to_counters())
     print_error("rows that were sent stay added to the counters: another import would add them again");
-  else if (file_exists(given.options.progress_path()) && done->error().code != ErrorCode::already_exists)
+  else if (file_exists(run.progress_path()) && done->error().code != ErrorCode::already_exists)
     print_error("how far it came is kept: go on with --resume");
   return 1;
 }

@@ -102,9 +102,19 @@ Status ImportRun::open_input() {
   return {};
 }
 
+/// Imports of one file into several tables at once keep their positions apart.
+void ImportRun::choose_progress_path() {
+  if (options_.from_stdin()) return;
+  const bool is_first = try_lock_file(input_.get());
+  const auto earlier = ImportRecord::parse(read_file(progress_path_).value_or(""));
+  const bool is_of_table = earlier && earlier->settings.starts_with(fmt::format("table={} ", table_.quoted_name()));
+  const std::string apart = fmt::format("{}.{:016x}.asterism-import", options_.file, xxh3(table_.quoted_name()));
+  if (file_exists(apart) || (!is_first && !is_of_table)) progress_path_ = apart;
+}
+
 /// Of an earlier run, which this one goes on with, or of a new one.
 Status ImportRun::read_record() {
-  const std::string path = options_.progress_path();
+  const std::string path = progress_path_;
   record_.settings = settings();
   record_.timestamp_us = core_.clock().wall_now().us;
   const bool there = !options_.from_stdin() && file_exists(path);
@@ -188,6 +198,7 @@ Task<Status> ImportRun::run() {
   CO_TRY(disk_, core_.open_disk("."));
   CO_TRY_STATUS(open_input());
   CO_TRY_STATUS(co_await open_table());
+  choose_progress_path();
   CO_TRY_STATUS(read_record());
   CO_TRY_STATUS(open_rejects());
   if (!options_.from_stdin()) CO_TRY_STATUS(open_decoder(begin_));
@@ -232,8 +243,7 @@ Task<Status> ImportRun::run() {
   // Where nothing was stored, there is nothing to go on with.
   const bool nothing = bad_row_ && begun_rows_ + acknowledged_ == 0 && options_.errors_max == 0;
   Status saved = nothing ? Status{} : co_await save();
-  if (nothing && !options_.from_stdin() && file_exists(options_.progress_path()))
-    (void)remove_file(options_.progress_path());
+  if (nothing && !options_.from_stdin() && file_exists(progress_path_)) (void)remove_file(progress_path_);
   bar_.clear();
   if (sender_->failure()) co_return fail(*sender_->failure());
   if (bad_row_) co_return fail(*bad_row_);
@@ -241,7 +251,7 @@ Task<Status> ImportRun::run() {
   if (!sent) co_return sent;
   if (!saved && !options_.from_stdin()) co_return saved;
   if (save_error_) co_return fail(*save_error_);
-  if (!options_.from_stdin()) (void)remove_file(options_.progress_path());
+  if (!options_.from_stdin()) (void)remove_file(progress_path_);
   co_return Status{};
 }
 
@@ -286,8 +296,8 @@ Task<Status> ImportRun::save_now() {
   record_.begin_bytes = std::min<uint64_t>(begin_.size(), position.offset);
   record_.begin = to_hex(std::to_string(xxh3(BytesView(begin_).substr(0, record_.begin_bytes))));
   CO_TRY_STATUS(co_await run_blocking(*disk_,
-                                      [path = options_.progress_path(), text = record_.to_text(),
-                                       descriptor = rejects_.get(), also = options_.rejects_path()]() -> Status {
+                                      [path = progress_path_, text = record_.to_text(), descriptor = rejects_.get(),
+                                       also = options_.rejects_path()]() -> Status {
                                         if (descriptor >= 0) TRY_STATUS(sync_data(descriptor, also));
                                         return write_file(path, text);
                                       }));

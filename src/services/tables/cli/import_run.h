@@ -33,7 +33,6 @@ struct ImportOptions {
   bool json = false;
 
   bool from_stdin() const { return file == "-"; }
-  std::string progress_path() const { return file + ".asterism-import"; }
   std::string rejects_path() const { return rejects.empty() ? file + ".rejects" : rejects; }
 };
 
@@ -51,11 +50,13 @@ class ImportRun {
   bool begun() const { return begun_.ns != 0; }
   /// The summary, as words or as JSON.
   std::string summary() const;
+  const std::string& progress_path() const { return progress_path_; }
   bool added_to_counters() const { return sender_ && table_.has_counters(); }
 
  private:
   // Before the first row (import_run.cc).
   Status open_input();
+  void choose_progress_path();
   Status read_record();
   Status open_rejects();
   Task<Status> open_table();
@@ -108,6 +109,7 @@ class ImportRun {
   std::optional<RowEncoder> encoder_;
   std::unique_ptr<BatchSender> sender_;
   std::optional<ImportTracker> tracker_;
+  std::string progress_path_ = options_.file + ".asterism-import";
   ImportRecord record_;
   bool resumed_ = false;
   std::string why_new_;  // where an earlier run was to be gone on with, and is not
