@@ -3,38 +3,22 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <ranges>
 
-#include "engine/base/calendar.h"
 #include "engine/base/digest.h"
 #include "engine/base/utf8.h"
+#include "front/http/aws_signature.h"
 
 namespace asterism {
 namespace {
 
-constexpr std::string_view s3_scheme = "s3://", s3_algorithm = "AWS4-HMAC-SHA256";
+constexpr std::string_view s3_scheme = "s3://";
 constexpr size_t s3_message_bytes_max = 300;
-
-/// "20130524T000000Z"
-std::string s3_time(WallTime time) {
-  std::string text = print_timestamp(time.us / 1000);
-  text.erase(text.find('.'));
-  std::erase(text, '-');
-  std::erase(text, ':');
-  return text + 'Z';
-}
 
 std::string s3_query(const S3Request& request) {
   std::vector<std::string> pairs;
   for (const auto& [name, value] : request.query) pairs.push_back(name + "=" + percent_encode(value));
   return fmt::to_string(fmt::join(pairs, "&"));
-}
-
-std::string s3_signature(const S3Access& access, const std::string& day, const std::string& text) {
-  Bytes key = hmac_sha256("AWS4" + access.secret_key, day);
-  key = hmac_sha256(key, access.region);
-  key = hmac_sha256(key, "s3");
-  key = hmac_sha256(key, "aws4_request");
-  return to_hex(hmac_sha256(key, text));
 }
 
 std::string unescape_xml(BytesView text) {
@@ -95,32 +79,32 @@ Result<S3Location> S3Location::parse(std::string_view url) {
 }
 
 HttpCall sign_s3_request(S3Request request, const Url& server, const S3Access& access, WallTime now) {
-  const std::string time = s3_time(now);
+  const std::string time = iso_time(now, false);
   const std::string body_hash = to_hex(sha256(request.body));
   request.headers["host"] = server.host;
   request.headers["x-amz-content-sha256"] = body_hash;
   request.headers["x-amz-date"] = time;
   if (!access.session_token.empty()) request.headers["x-amz-security-token"] = access.session_token;
 
-  HttpCall call{.to = server.address, .host = server.host, .method = request.method, .body = Bytes(request.body)};
-  std::string header_lines, header_names;
-  for (const auto& [name, value] : request.headers) {
-    header_lines += name + ":" + value + "\n";
-    header_names += header_names.empty() ? name : ";" + name;
-    if (name != "host") call.headers.emplace_back(name, value);
-  }
-  const std::string path = percent_encode(request.path, "/");
-  const std::string query = s3_query(request);
-  call.target = query.empty() ? path : path + "?" + query;
+  HttpRequest as_received;
+  as_received.method = request.method;
+  for (const auto segment : std::views::split(std::string_view(request.path).substr(1), '/'))
+    as_received.segments.emplace_back(std::string_view(segment));
+  as_received.query.assign(request.query.begin(), request.query.end());
+  as_received.headers.assign(request.headers.begin(), request.headers.end());
+  const std::string scope = fmt::format("{}/{}/s3/aws4_request", time.substr(0, time.find('T')), access.region);
+  const std::string names = fmt::to_string(fmt::join(request.headers | std::views::keys, ";"));
+  const AwsSignature signature{.scope = scope, .service = "s3", .time = time, .signed_headers = names};
+  const std::string value = signature.compute(as_received, signature.signing_key(access.secret_key), body_hash);
 
-  const std::string canonical = fmt::format("{}\n{}\n{}\n{}\n{}\n{}", to_string(request.method), path, query,
-                                            header_lines, header_names, body_hash);
-  const std::string day = time.substr(0, time.find('T'));
-  const std::string scope = fmt::format("{}/{}/s3/aws4_request", day, access.region);
-  const std::string text = fmt::format("{}\n{}\n{}\n{}", s3_algorithm, time, scope, to_hex(sha256(canonical)));
-  call.headers.emplace_back(
-      "Authorization", fmt::format("{} Credential={}/{},SignedHeaders={},Signature={}", s3_algorithm, access.access_key,
-                                   scope, header_names, s3_signature(access, day, text)));
+  HttpCall call{.to = server.address, .host = server.host, .method = request.method, .body = Bytes(request.body)};
+  call.target = percent_encode(request.path, "/");
+  if (!request.query.empty()) call.target += "?" + s3_query(request);
+  request.headers.erase("host");
+  call.headers.assign(request.headers.begin(), request.headers.end());
+  call.headers.emplace_back("Authorization",
+                            fmt::format("{} Credential={}/{},SignedHeaders={},Signature={}", AwsSignature::algorithm,
+                                        access.access_key, scope, names, value));
   return call;
 }
 
