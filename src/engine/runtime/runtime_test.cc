@@ -1,6 +1,7 @@
 #include <gtest/gtest.h>
 
 #include "engine/runtime/channel.h"
+#include "engine/runtime/in_parallel.h"
 #include "engine/runtime/one_shot.h"
 #include "engine/runtime/periodic.h"
 #include "engine/runtime/run_to_end.h"
@@ -356,6 +357,26 @@ TEST_F(RuntimeTest, RunToEndOutlivesItsCallerAndDestroysTheResult) {
     EXPECT_EQ(semaphore.available(), 1u);
     return cancelled;
   });
+}
+
+TEST_F(RuntimeTest, InParallelIsBoundedAndBeginsNothingAfterAnError) {
+  std::vector<size_t> begun;
+  std::optional<Status> outcome;
+  const auto each = [&](size_t number) -> Task<Status> {
+    begun.push_back(number);
+    co_await sleep_for(number == 3 ? 5ms : 1ms);
+    co_return number < 3 ? Status() : fail(ErrorCode::io, "{}", number);
+  };
+  const auto call = [&]() -> Task<void> { outcome = co_await in_parallel_until_error<Status>(100'000, 3, each); };
+  group.spawn(call());
+  run();
+  EXPECT_EQ(begun, (std::vector<size_t>{0, 1, 2}));
+  advance(1ms);
+  advance(1ms);
+  EXPECT_FALSE(outcome) << "the call of 3 is still under way";
+  advance(5ms);
+  EXPECT_EQ(begun, (std::vector<size_t>{0, 1, 2, 3, 4, 5}));
+  EXPECT_EQ(outcome.value().error().message, "4");
 }
 
 }  // namespace

@@ -1,5 +1,6 @@
 #include "services/files/s3/conversion.h"
 
+#include "engine/runtime/in_parallel.h"
 #include "services/files/cluster/cluster_reader.h"
 #include "services/files/object_attributes.h"
 #include "services/files/s3/request.h"
@@ -129,20 +130,14 @@ Task<Done> Conversions::move_all(const std::string& name, Progress& progress) {
     if (listed.empty()) co_return co_await finish(bucket);
     if (std::exchange(first_key, listed.begin()->key()) == listed.begin()->key())
       co_return invalid_request(fmt::format("{:?} cannot be moved", first_key));
-    Done outcome;
-    auto next = listed.begin();
-    const auto work = [&]() -> Task<void> {
-      while (outcome && next != listed.end()) {
-        const ObjectAnswer::Listed& object = *next++;
-        if (Done moved = co_await move_object(store_, bucket, object.key()); !moved) outcome = std::move(moved);
-        ++progress.objects;
-        progress.bytes += object.bytes();
-      }
+    const auto move = [&](size_t i) -> Task<Done> {
+      const ObjectAnswer::Listed& object = listed[static_cast<int>(i)];
+      Done moved = co_await move_object(store_, bucket, object.key());
+      ++progress.objects;
+      progress.bytes += object.bytes();
+      co_return moved;
     };
-    TaskGroup workers(tasks_.executor());
-    for (size_t i = 0; i < moved_at_once; ++i) workers.spawn(work());
-    co_await workers.join();
-    CO_TRY_STATUS(outcome);
+    CO_TRY_STATUS(co_await in_parallel_until_error<Done>(static_cast<size_t>(listed.size()), moved_at_once, move));
   }
 }
 

@@ -1,6 +1,7 @@
 // Writing, copying, tagging and deleting objects.
 #include "engine/base/base64.h"
 #include "engine/base/hash.h"
+#include "engine/runtime/in_parallel.h"
 #include "services/files/defects.h"
 #include "services/files/object_attributes.h"
 #include "services/files/s3/access.h"
@@ -372,13 +373,8 @@ Task<Response> delete_objects(Call& call) {
     co_return malformed_xml(fmt::format("it names 1 to {} objects", deleted_keys_max));
   // Side by side, so that they share the syncs of the names.
   std::vector<Checked<ObjectAnswer>> outcomes(objects.size());
-  size_t next = 0;
-  const auto work = [&]() -> Task<void> {
-    for (size_t i = next++; i < objects.size(); i = next++) outcomes[i] = co_await delete_listed(call, *objects[i]);
-  };
-  TaskGroup workers(call.context.executor);
-  for (size_t i = 0; i < std::min(objects.size(), deleted_at_once); ++i) workers.spawn(work());
-  co_await workers.join();
+  co_await in_parallel(objects.size(), deleted_at_once,
+                       [&](size_t i) -> Task<void> { outcomes[i] = co_await delete_listed(call, *objects[i]); });
 
   const bool is_quiet = trimmed(document.text_of("Quiet")) == "true";
   XmlWriter xml("DeleteResult");

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "engine/cluster/node_sets.h"
+#include "engine/runtime/in_parallel.h"
 #include "engine/runtime/timeout.h"
 #include "front/service/node_data.h"
 #include "services/files/cluster/cluster_files.h"
@@ -164,17 +165,11 @@ size_t Upkeep::pieces_in_round() const { return std::max(pieces_at_once, 8 * con
 
 Task<void> Upkeep::side_by_side(std::vector<uint64_t> pieces, std::function<Task<void>(uint64_t)> work) {
   // More than one for each node: some wait, since only a busy node can take their piece.
-  const size_t lanes = std::min(pieces.size(), 4 * context_.member.cluster.nodes().size());
-  size_t next = 0;
-  const auto lane = [&]() -> Task<void> {
-    while (next < pieces.size()) {
-      co_await work(pieces[next++]);
-      co_await yield_now();
-    }
-  };
-  TaskGroup tasks(context_.executor);
-  for (size_t i = 0; i < lanes; ++i) tasks.spawn(lane());
-  co_await tasks.join();
+  const size_t at_once = 4 * context_.member.cluster.nodes().size();
+  co_await in_parallel(pieces.size(), at_once, [&](size_t i) -> Task<void> {
+    co_await work(pieces[i]);
+    co_await yield_now();
+  });
 }
 
 /// Makes copies until the piece does not need those of the leaving nodes. False where that is not to be had now.

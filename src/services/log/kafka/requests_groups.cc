@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <iterator>
 
+#include "engine/runtime/in_parallel.h"
 #include "services/log/kafka/broker.h"
 #include "services/log/kafka/commit_offsets.h"
 #include "services/log/kafka/error_codes.h"
@@ -247,7 +248,7 @@ Task<void> describe_share_offsets(log::ShareStore& store, Coordinator& coordinat
       lags.push_back([&, id] { return add_share_lag(store, id, each, partition, deadline); });
     }
   }
-  co_await log::side_by_side(lags.size(), [&](size_t i) { return lags[i](); });
+  co_await in_parallel(lags.size(), log::shares_at_once, [&](size_t i) { return lags[i](); });
 }
 
 }  // namespace

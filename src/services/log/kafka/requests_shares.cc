@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <ranges>
 
+#include "engine/runtime/in_parallel.h"
 #include "engine/runtime/timeout.h"
 #include "services/log/defects.h"
 #include "services/log/kafka/error_codes.h"
@@ -93,7 +94,7 @@ class ShareRound {
     for (auto& [place, part] : parts_)
       if (part.acknowledged || part.acquired) changed.push_back(&part);
     const Instant deadline = log_.context().executor.now() + share_store_limit;
-    co_await log::side_by_side(changed.size(), [&](size_t i) { return store(*changed[i], deadline); });
+    co_await in_parallel(changed.size(), log::shares_at_once, [&](size_t i) { return store(*changed[i], deadline); });
   }
 
  private:
@@ -148,7 +149,8 @@ class ShareRound {
       leds.push_back(std::move(*led));
     }
     const Instant deadline = log_.context().executor.now() + share_store_limit;
-    co_await log::side_by_side(unprepared.size(), [&](size_t i) { return prepare(unprepared[i], deadline); });
+    co_await in_parallel(unprepared.size(), log::shares_at_once,
+                         [&](size_t i) { return prepare(unprepared[i], deadline); });
     co_return leds;
   }
 

@@ -25,10 +25,6 @@ Result<Message> decode_exchanged(BytesView bytes) {
   return message;
 }
 
-Task<void> take_numbers(size_t& next, size_t count, const std::function<Task<void>(size_t)>& each) {
-  while (next < count) co_await each(next++);
-}
-
 }  // namespace
 
 void ShareStore::report(MetricsPage& page) const {
@@ -80,15 +76,6 @@ Task<Result<Bytes>> ShareStore::serve_bounds(RpcRequest request) {
   out.varint(partition->start());
   out.varint(partition->end());
   co_return answer;
-}
-
-Task<void> side_by_side(size_t count, std::function<Task<void>(size_t)> each) {
-  constexpr size_t at_once = 64;
-  size_t next = 0;
-  TaskGroup others(co_await current_executor());
-  for (size_t i = 1; i < std::min(count, at_once); ++i) others.spawn(take_numbers(next, count, each));
-  co_await take_numbers(next, count, each);
-  co_await others.join();
 }
 
 }  // namespace asterism::log

@@ -35,7 +35,7 @@ class ShareStore {
   DiscardCounter exhausted_records_;
 };
 
-/// Runs `each` for the numbers below `count`, some dozens at a time.
-Task<void> side_by_side(size_t count, std::function<Task<void>(size_t)> each);
+/// Of the share partitions that one request names.
+inline constexpr size_t shares_at_once = 64;
 
 }  // namespace asterism::log

@@ -3,6 +3,7 @@
 #include <boost/json.hpp>
 
 #include "engine/base/retry.h"
+#include "engine/runtime/in_parallel.h"
 #include "engine/runtime/real/files.h"
 #include "engine/runtime/timeout.h"
 #include "front/command/backup_nodes.h"
@@ -207,22 +208,17 @@ class CassandraCopy {
 
   Task<Status> each_range(const std::vector<RowCopier>& copiers, const char* doing, RangeWork work) {
     const size_t all = copiers.size() * copied_ranges;
-    size_t next = 0, done = 0;
-    Status outcome;
-    const auto take_ranges = [&]() -> Task<void> {
-      while (outcome && next < all) {
-        const RowCopier& copier = copiers[next / copied_ranges];
-        const int range = static_cast<int>(next++ % copied_ranges);
-        const std::string name = copier.table().keyspace + "." + copier.table().name;
-        if (range == 0 && !bar_.shown()) note(fmt::format("{} {}", doing, name));
-        const Status worked = co_await (this->*work)(copier, range);
-        if (!worked && outcome) outcome = fail(worked.error().code, "{} {}: {}", doing, name, worked.error().message);
-        bar_.show(static_cast<double>(++done) / static_cast<double>(all), fmt::format("{} {}", doing, name));
-      }
+    size_t done = 0;
+    const auto take_range = [&](size_t number) -> Task<Status> {
+      const RowCopier& copier = copiers[number / copied_ranges];
+      const int range = static_cast<int>(number % copied_ranges);
+      const std::string name = copier.table().keyspace + "." + copier.table().name;
+      if (range == 0 && !bar_.shown()) note(fmt::format("{} {}", doing, name));
+      const Status worked = co_await (this->*work)(copier, range);
+      bar_.show(static_cast<double>(++done) / static_cast<double>(all), fmt::format("{} {}", doing, name));
+      co_return worked ? worked : fail(worked.error().code, "{} {}: {}", doing, name, worked.error().message);
     };
-    TaskGroup workers(core_.executor());
-    for (int i = 0; i < ranges_at_once; ++i) workers.spawn(take_ranges());
-    co_await workers.join();
+    const Status outcome = co_await in_parallel_until_error<Status>(all, ranges_at_once, take_range);
     CO_TRY_STATUS(save_progress(true));
     co_return outcome;
   }

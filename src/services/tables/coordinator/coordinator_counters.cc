@@ -1,4 +1,5 @@
 // The coordinator's part in counters: one replica adds the increments, then the others get its sums.
+#include "engine/runtime/in_parallel.h"
 #include "services/tables/coordinator/coordinator.h"
 #include "services/tables/replica/tally.h"
 
@@ -15,17 +16,9 @@ Task<Served<void>> Coordinator::increment(std::vector<TableMutation> increments,
   if (increments.size() == 1) co_return co_await increment_partition(increments.front(), consistency, deadline);
 
   constexpr size_t partitions_at_once = 256;
-  Served<void> outcome;
-  size_t next = 0;
-  const auto work = [&]() -> Task<void> {
-    while (next < increments.size() && outcome) {
-      Served<void> served = co_await increment_partition(increments[next++], consistency, deadline);
-      if (outcome) outcome = std::move(served);
-    }
-  };
-  TaskGroup workers(executor_);
-  for (size_t i = 0; i < std::min(partitions_at_once, increments.size()); ++i) workers.spawn(work());
-  co_await workers.join();
+  Served<void> outcome = co_await in_parallel_until_error<Served<void>>(
+      increments.size(), partitions_at_once,
+      [&](size_t i) { return increment_partition(increments[i], consistency, deadline); });
   if (!outcome) something_done(outcome.error());
   co_return outcome;
 }
