@@ -5,6 +5,7 @@
 #include "services/ledgers/ethereum/block_builder.h"
 #include "services/ledgers/ethereum/chain_dump.h"
 #include "services/ledgers/ethereum/fill.h"
+#include "services/ledgers/ethereum/gas_limit_tracer.h"
 #include "services/ledgers/ethereum/simulation.h"
 
 namespace asterism::ledgers {
@@ -105,11 +106,26 @@ uint64_t gas_within_means(const TransactionRequest& request, const TrieState& st
   return affordable_gas(as_call(request, 0), request.from, state);
 }
 
+/// Most calls are cheaper than the way to a thread. So they are tried with little gas, and given up where that shows.
+std::optional<Execution> run_quickly(Query& query, Simulation& simulation, const TransactionRequest& request,
+                                     uint64_t gas) {
+  constexpr uint64_t quick_gas_max = 120'000;
+  // With a price, the limit shows in the sender's balance.
+  query.has_given_up = as_call(request, 0).max_fee_per_gas != 0 || query.chain.settings().prints;
+  if (query.has_given_up) return std::nullopt;
+  GasLimitTracer tracer;
+  auto execution = simulation.run(request, std::min(gas, quick_gas_max), &tracer);
+  query.has_given_up = gas > quick_gas_max && (!execution || tracer.depends_on_limit);
+  return execution;
+}
+
 json::value call(Query& query) {
   const TransactionRequest request = query.call.transaction(query.call.at(0));
   Simulation simulation = Simulation::at(query, query.call.at(1));
   simulation.change(query.call.at(2), query.call.at(3));
-  const auto execution = simulation.run(request, request.gas.value_or(gas_within_means(request, simulation.state())));
+  const uint64_t gas = request.gas.value_or(gas_within_means(request, simulation.state()));
+  const auto execution =
+      query.must_be_quick ? run_quickly(query, simulation, request, gas) : simulation.run(request, gas);
   if (!execution) return {};
   if (execution->outcome == Outcome::success) return hex(execution->output);
   query.call.fail(to_error(*execution));
@@ -187,7 +203,7 @@ constexpr QueryMethod state_method_table[] = {
     {"eth_getAccount", get_account, 2, true, true},
     {"eth_getAccountInfo", get_account_info, 2, true, true},
     {"eth_getProof", get_proof, 3},
-    {"eth_call", call, 4},
+    {"eth_call", call, 4, true, true},
     {"eth_estimateGas", estimate_gas, 4},
     {"eth_createAccessList", create_access_list, 3},
     {"asterism_fillTransaction", fill_transaction, 1},

@@ -90,6 +90,18 @@ TEST_F(ServedChainTest, WordsOfContractsMayBeAnyBytes) {
   EXPECT_EQ(answer.at("error").at("message"), "execution reverted: \ufffd");
 }
 
+TEST_F(ServedChainTest, ACallNeverSeesTheLimitOfItsFirstAttempt) {
+  const auto word_of = [&](const std::string& code) {
+    const json::value answer = respond(0, "eth_call", {json::object{{"data", code + "5f5260205ff3"}}, "latest"});
+    return std::stoull(std::string(answer.at("result").as_string()).substr(50), nullptr, 16);
+  };
+  EXPECT_EQ(word_of("0x6007"), 7U);
+  EXPECT_GT(word_of("0x5a"), 10'000'000U);                     // GAS
+  EXPECT_EQ(word_of("0x61ffff5b6001900380600357600701"), 7U);  // counts down from 65,535
+  // Whether BLAKE2 with 200,000 rounds has succeeded in a call that got all gas.
+  EXPECT_EQ(word_of("0x62030d4060e01b5f525f5f60d55f60095afa"), 1U);
+}
+
 TEST_F(ServedChainTest, NoParametersEndTheNode) {
   json::value nested = "0x1";
   for (int i = 0; i < 25; ++i) nested = json::array{nested};
