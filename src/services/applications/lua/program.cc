@@ -122,8 +122,8 @@ Result<Program::Reply> Program::guard(Call call, const Term& arguments) {
   // While the library loads, it makes atoms.
   if (current_ == nullptr) return atom(arguments);
   if (current_->exiting()) return Reply{Reply::Kind::blocked};
-  // The node may have been frozen since the turn began.
-  if (node_.now() >= owner_->lease_end) return Reply{Reply::Kind::retry};
+  // The node may have been frozen since the turn began. Receiving has no effect outside the process.
+  if (call != &Program::receive && node_.now() >= owner_->lease_end) return Reply{Reply::Kind::retry};
   static constexpr Call sending[] = {&Program::send, &Program::request, &Program::request_spawn,
                                      &Program::link, &Program::monitor, &Program::signal_exit};
   if (std::ranges::count(sending, call) > 0) {

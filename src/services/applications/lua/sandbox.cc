@@ -427,7 +427,7 @@ int Sandbox::end_attempt(lua_State* state, int status, lua_KContext outside) {
 
 void Sandbox::dispatch(lua_State* state, size_t function) {
   calling_ = state;
-  const auto arguments = take_terms(state, 1, [this] { return spend(tables_between_checks); });
+  const auto arguments = take_terms(state, 1, recent_terms_, [this] { return spend(tables_between_checks); });
   if (is_ending()) return;
   if (arguments)
     reply_ = functions_[function].call(*arguments);

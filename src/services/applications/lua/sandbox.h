@@ -146,6 +146,7 @@ class Sandbox {
   // What functions that raise would otherwise keep in locals.
   Result<Reply> reply_{std::unexpect};
   Bytes scratch_;
+  RecentTerms recent_terms_;
   std::string refusal_;  // why the latest allocation has failed
   /// A copy for Lua, whose allocation for it may replace `refusal_`. A local one would leak at Lua's error.
   std::string pushed_refusal_;

@@ -22,7 +22,8 @@ constexpr size_t shared_string_bytes_min = 4 << 10;
 /// Uses only calls of Lua that allocate nothing, and so cannot raise.
 class TermTaker {
  public:
-  TermTaker(lua_State* state, const std::function<bool()>& may_go_on) : state_(state), may_go_on_(may_go_on) {}
+  TermTaker(lua_State* state, RecentTerms& recent, const std::function<bool()>& may_go_on)
+      : state_(state), recent_(recent), may_go_on_(may_go_on) {}
 
   Result<Term> take(int index, size_t depth) {
     const bool table = lua_type(state_, index) == LUA_TTABLE;
@@ -43,7 +44,7 @@ class TermTaker {
       case LUA_TSTRING:
         return take_string(bytes_at(state_, index));
       case LUA_TUSERDATA:
-        return decode_term(bytes_at(state_, index));
+        return recent_.decode(bytes_at(state_, index));
       case LUA_TNUMBER:
         if (lua_isinteger(state_, index) != 0) return Term::integer(lua_tointeger(state_, index));
         if (std::isfinite(lua_tonumber(state_, index))) return Term::real(lua_tonumber(state_, index));
@@ -105,6 +106,7 @@ class TermTaker {
   }
 
   lua_State* state_;
+  RecentTerms& recent_;
   const std::function<bool()>& may_go_on_;
   size_t weight_ = 0, tables_ = 0;
   std::map<const void*, Term> shared_strings_;  // by their address in Lua
@@ -165,9 +167,18 @@ void push_metatables(lua_State* state) {
   }
 }
 
-Result<Term> take_terms(lua_State* state, int first, const std::function<bool()>& may_go_on) {
+Result<Term> RecentTerms::decode(BytesView encoded) {
+  constexpr size_t kept_bytes_max = 256;
+  for (const auto& [bytes, term] : terms_)
+    if (bytes == encoded) return term;
+  TRY(Term term, decode_term(encoded));
+  if (encoded.size() <= kept_bytes_max) terms_[oldest_++ % terms_.size()] = {Bytes(encoded), term};
+  return term;
+}
+
+Result<Term> take_terms(lua_State* state, int first, RecentTerms& recent, const std::function<bool()>& may_go_on) {
   const int top = lua_gettop(state);
-  TermTaker taker(state, may_go_on);
+  TermTaker taker(state, recent, may_go_on);
   std::vector<Term> items;
   items.reserve(static_cast<size_t>(std::max(top - first + 1, 0)));
   for (int index = first; index <= top; ++index) {

@@ -4,6 +4,7 @@
 // callers up to Lua.
 #pragma once
 
+#include <array>
 #include <functional>
 #include <lua.hpp>
 
@@ -18,9 +19,19 @@ inline constexpr size_t string_bytes_max = 2 << 20;
 /// Pushes the metatables of tuples, of maps and of the userdata that hold all other terms. Raises.
 void push_metatables(lua_State* state);
 inline constexpr int tables_between_checks = 16;
+/// The atoms, pids and references that were taken last. A process mostly talks to the same few others.
+class RecentTerms {
+ public:
+  /// Errors: those of decode_term().
+  Result<Term> decode(BytesView encoded);
+
+ private:
+  std::array<std::pair<Bytes, Term>, 4> terms_;
+  size_t oldest_ = 0;
+};
 /// The values from `first` to the top of the stack, as a tuple. `may_go_on` is asked after so many tables. Errors:
 /// invalid_argument, too_large.
-Result<Term> take_terms(lua_State* state, int first, const std::function<bool()>& may_go_on);
+Result<Term> take_terms(lua_State* state, int first, RecentTerms& recent, const std::function<bool()>& may_go_on);
 /// Equal atoms, pids and references are the same userdata. So is a map with a key that Lua would change, such as 1.0.
 /// `scratch` is overwritten. Raises.
 void push_term(lua_State* state, const Term& term, Bytes& scratch);
