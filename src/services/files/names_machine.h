@@ -26,6 +26,8 @@ class NamesMachine final : public group::StoredMachine {
 
   NamesMachine(StateStore& store, ShardId group) : StoredMachine(store, group) {}
 
+  bool followers_may_lag() const override { return true; }
+
   /// On the leader.
   Result<Bytes> answer(BytesView question) const;
   Result<files::proto::Answer> answer(const files::proto::Question& question) const;
