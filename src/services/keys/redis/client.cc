@@ -49,10 +49,15 @@ std::unexpected<Error> refusal_of(const Error& error, bool writes) {
   return refuse("{} {}", error.code == ErrorCode::overloaded ? "TRYAGAIN" : "ERR", error.message);
 }
 
-Result<uint32_t> common_slot(std::span<const BytesView> keys) {
+std::unexpected<Error> crossed_slots(bool is_proxied) {
+  const std::string_view advice = ": give them one hash tag, as in {user1}:a and {user1}:b, or use no transaction";
+  return refuse("CROSSSLOT Keys in request don't hash to the same slot{}", is_proxied ? advice : "");
+}
+
+Result<uint32_t> common_slot(std::span<const BytesView> keys, bool is_proxied) {
   const uint32_t slot = resp::slot_of(keys[0]);
   for (const BytesView key : keys.subspan(1))
-    if (resp::slot_of(key) != slot) return refuse("CROSSSLOT Keys in request don't hash to the same slot");
+    if (resp::slot_of(key) != slot) return crossed_slots(is_proxied);
   return slot;
 }
 
@@ -295,7 +300,7 @@ Task<Status> Client::run_local_or_sharded(const Command& command, const local::L
       if (!is_alone || !common_slot(keys)) co_return co_await run_proxied(command, keys);
     }
     if (!keys.empty()) {
-      CO_TRY(const uint32_t slot, common_slot(keys));
+      CO_TRY(const uint32_t slot, common_slot(keys, is_proxied));
       CO_TRY(const uint32_t group, co_await find_group(slot));
       co_return co_await run_batch(group, command);
     }
@@ -312,8 +317,8 @@ Status Client::enqueue(const Command& command, Arguments arguments) {
   if (command.has(local::no_transaction)) return refuse("ERR Command not allowed inside a transaction");
   const Command* logged = find_command(command.name);
   if (const auto keys = is_cluster ? command.keys_in(arguments) : std::vector<BytesView>(); !keys.empty()) {
-    TRY(const uint32_t slot, common_slot(keys));
-    if (transaction_slot.value_or(slot) != slot) return refuse("CROSSSLOT Keys in request don't hash to the same slot");
+    TRY(const uint32_t slot, common_slot(keys, is_proxied));
+    if (transaction_slot.value_or(slot) != slot) return crossed_slots(is_proxied);
     transaction_slot = slot;
   } else if (is_cluster && (command.has(flag::reads | flag::writes) || command.name == "function") &&
              command.keys.counted_at == 0) {

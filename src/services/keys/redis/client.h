@@ -120,7 +120,9 @@ class Client final : public Subscriber {
 
 /// The error reply for an error of KeyGroups.
 std::unexpected<Error> refusal_of(const Error& error, bool writes);
+/// On the sharded port it says what to do, since clients there know nothing of slots.
+std::unexpected<Error> crossed_slots(bool is_proxied);
 /// The slot of all these keys, of which there is one at least. Errors: invalid_argument (CROSSSLOT).
-Result<uint32_t> common_slot(std::span<const BytesView> keys);
+Result<uint32_t> common_slot(std::span<const BytesView> keys, bool is_proxied = false);
 
 }  // namespace asterism::keys

@@ -36,7 +36,7 @@ bool ProxyBatch::takes(const Command& command) {
 
 Status ProxyBatch::add(const Command& command, BytesView packed, Arguments arguments, std::span<const BytesView> keys) {
   Request request{.command = &command, .first_part = parts_.size()};
-  if (const Result<uint32_t> slot = common_slot(keys)) {
+  if (const Result<uint32_t> slot = common_slot(keys, /*is_proxied=*/true)) {
     parts_.push_back({.slot = *slot, .packed = packed, .writes = command.has(flag::writes | flag::logged)});
   } else {
     if (!may_be_split(command)) return fail(slot.error());

@@ -42,7 +42,9 @@ TEST(RedisProxy, SplitsCommandsAndJoinsTheirReplies) {
 TEST(RedisProxy, RefusesAnythingElseOverSeveralSlotsBeforeItChangesAKey) {
   Nodes nodes;
   TestClient& client = nodes.open(1, proxied_port);
-  const std::string refusal = "-CROSSSLOT Keys in request don't hash to the same slot";
+  const std::string refusal =
+      "-CROSSSLOT Keys in request don't hash to the same slot: give them one hash tag, "
+      "as in {user1}:a and {user1}:b, or use no transaction";
   for (const std::string line : {"msetnx a 1 b 1", "blpop a b 0", "eval \"redis.call('set', KEYS[1], 1)\" 2 a b"})
     EXPECT_EQ(client.pipeline({"get a", line, "get b"}), "nil, " + refusal + ", nil");
   EXPECT_THAT(client.pipeline({"multi", "set a 1", "set b 1", "exec"}), HasSubstr(refusal + ", -EXECABORT"));

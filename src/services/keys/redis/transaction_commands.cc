@@ -36,9 +36,8 @@ Task<Status> watch(Request& request) {
   const Arguments names = request.rest();
   std::optional<uint32_t> slot;
   if (client.is_cluster) {
-    CO_TRY(slot, common_slot(names));
-    if (client.transaction_slot.value_or(*slot) != slot)
-      co_return refuse("CROSSSLOT Keys in request don't hash to the same slot");
+    CO_TRY(slot, common_slot(names, client.is_proxied));
+    if (client.transaction_slot.value_or(*slot) != slot) co_return crossed_slots(client.is_proxied);
   }
   CO_TRY(const uint32_t group, co_await group_of(client, slot));
   Calls calls = client.begin_calls();
