@@ -7,6 +7,7 @@ import json
 import random
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pika
 import pytest
@@ -80,6 +81,46 @@ def test_a_setting_splits_groups_that_have_data_and_backups_fit_either_number(tm
         must(other, "restore", tmp_path / "forty")
         assert len(slot_ranges(other)) == 40
         check_filled(other)
+
+
+@pytest.mark.long
+def test_steady_transactions_and_dead_letters_let_the_queues_split(tmp_path):
+    def publish(client):
+        """Each transaction spans several groups, and each of its messages becomes a dead letter at once."""
+        channel = pika.BlockingConnection(pika.ConnectionParameters(node["address"], node["amqp"], heartbeat=0)).channel()
+        for name in names[client]:
+            channel.queue_declare(f"{name}.dead")
+            channel.queue_declare(name, arguments={
+                "x-message-ttl": 0, "x-dead-letter-exchange": "", "x-dead-letter-routing-key": f"{name}.dead"})
+        channel.tx_select()
+        for number in itertools.count():
+            if stopping.is_set():
+                return number
+            for name in names[client]:
+                channel.basic_publish("", name, str(number))
+            channel.tx_commit()
+
+    def has_split():
+        return any(each.done() for each in clients) or sum(leaders(cluster, "queues").values()) == 64
+
+    def have_arrived():
+        return all(channel.queue_declare(f"{name}.dead", passive=True).method.message_count >= commits[client]
+                   for client in range(len(names)) for name in names[client])
+
+    names, stopping = [[f"queue{client}.{number}" for number in range(12)] for client in range(8)], threading.Event()
+    with Cluster(tmp_path / "data", services=SERVICES, queue_groups=64) as cluster, ThreadPoolExecutor(len(names)) as pool:
+        node = cluster.nodes[0]
+        clients = [pool.submit(publish, client) for client in range(len(names))]
+        try:
+            wait_until(has_split, 300, "all splits", every=1)
+        finally:
+            stopping.set()
+        commits, channel = [each.result() for each in clients], confirming(cluster)
+        wait_until(have_arrived, 300, "all dead letters", every=1)
+        for client, count in enumerate(commits):
+            for name in names[client]:
+                assert list(map(int, bodies(channel, f"{name}.dead"))) == list(range(count))
+        wait_for_equal_replicas(cluster)
 
 
 class Load:

@@ -69,6 +69,22 @@ Task<Status> Growth::grow_to(uint32_t count, Instant deadline) {
   co_return Status();
 }
 
+Task<std::vector<Problem>> Growth::problems() {
+  constexpr Duration obstacle_answer_limit = 1s;
+  const Splits& splits = directory_.splits();
+  const uint32_t index = directory_.count();
+  std::vector<Problem> found;
+  if (index == splits.places() || !directory_.find(splits.number_of(index))) co_return found;  // no split has begun
+  Request request;
+  request.set_group(splits.number_of(splits.parent_of(index)));
+  request.set_obstacle(true);
+  const Result<Reply> reply = co_await caller_.call(request, member_.ports.executor.now() + obstacle_answer_limit);
+  if (!reply || reply->obstacle().empty()) co_return found;  // the node reports a group without a leader
+  const std::string what = fmt::format("the split of group {} waits: {}", request.group(), reply->obstacle());
+  found.push_back({.service = options_.name, .what = what});
+  co_return found;
+}
+
 Task<Status> Growth::add_group(uint32_t index, Instant deadline) {
   const Splits& splits = directory_.splits();
   const uint32_t child = splits.number_of(index), parent = splits.number_of(splits.parent_of(index));
@@ -82,11 +98,9 @@ Task<Status> Growth::add_group(uint32_t index, Instant deadline) {
 }
 
 Task<Status> Growth::split(uint32_t parent, uint32_t depth, Instant deadline) {
-  Entry step;
-  step.set_split_to(depth);
   Request request;
   request.set_group(parent);
-  request.set_entry(step.SerializeAsString());
+  request.set_split_to(depth);
   for (Duration pause = split_pause_first;;) {
     CO_TRY(const Reply reply, co_await caller_.call(request, deadline));
     if (reply.has_split()) co_return Status();

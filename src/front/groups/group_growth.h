@@ -14,6 +14,8 @@ class Growth {
 
   /// See GroupSet::grow_to().
   Task<Status> grow_to(uint32_t count, Instant deadline);
+  /// See GroupSet::problems().
+  Task<std::vector<Problem>> problems();
 
  private:
   bool lacks_groups() const;

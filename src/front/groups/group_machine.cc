@@ -143,13 +143,27 @@ Result<Bytes> GroupMachine::apply_split(uint32_t wanted) {
   group_set::Reply reply;
   if (depth() < wanted) {
     TRY(const Progress progress, split_.copy_some());
-    const bool cuts = progress == Progress::may_cut && !awaits_other_groups() && may_split();
-    if (cuts) TRY_STATUS(split_.cut());
-    if (cuts) TRY_STATUS(begin_own_half(false));
-    reply.set_waits(!cuts && progress != Progress::copied_some);
+    TRY(const bool has_cut, progress == Progress::may_cut ? try_cut() : false);
+    reply.set_waits(!has_cut && progress != Progress::copied_some);
   }
   reply.set_has_split(depth() >= wanted);
   return reply.SerializeAsString();
+}
+
+Result<bool> GroupMachine::try_cut() {
+  cut_obstacle_ = awaits_other_groups() ? "it has commands for a group that does not take them" : split_obstacle();
+  if (!cut_obstacle_.empty()) {
+    TRY_STATUS(split_.hold_up(now()));
+    return false;
+  }
+  TRY_STATUS(split_.cut());
+  TRY_STATUS(begin_own_half(false));
+  return true;
+}
+
+bool GroupMachine::is_settling(WallTime time) const {
+  const std::optional<Duration> held_up = split_.held_up_for(time);
+  return held_up && std::has_single_bit(static_cast<uint64_t>(*held_up / 1s) + 2);
 }
 
 /// The child's commands to a group could overtake those in its parent's outbox.

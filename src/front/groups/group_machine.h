@@ -21,6 +21,7 @@ struct BatchView;
 struct EntryView;
 class Errands;
 class Server;
+class SplitRoom;
 }  // namespace group_set
 
 /// Commands reach take() from clients, from timers and from other groups. Only a client gets the outcome; errors of the
@@ -46,6 +47,9 @@ class GroupMachine : public group::StateMachine {
   uint32_t number() const { return context_.number; }
   /// How often its share was halved, as far as this replica has applied its log: see group_set::Splits.
   uint32_t depth() const { return split_.depth(); }
+  /// Whether a split waits for its cut, so that the service should put off new work that would hold up the cut. That
+  /// lasts a second at a time, and the pauses between those double.
+  bool is_settling(WallTime time) const;
   uint32_t group_of(BytesView key) const { return group_set::group_of(key, context_.groups); }
 
   Result<Bytes> apply(const group::Entry& entry) final;
@@ -67,8 +71,8 @@ class GroupMachine : public group::StateMachine {
 
   // For a set that grows.
 
-  /// Whether the state may be divided now. The split waits meanwhile.
-  virtual bool may_split() const { return true; }
+  /// Why the state cannot be divided now, as a literal for operators; or empty. The split waits meanwhile.
+  virtual std::string_view split_obstacle() const { return {}; }
   /// The group has split, and owns half of its places. Both halves have all records and timers, and each must put the
   /// other's out of sight; clients wait meanwhile. It may do what take() does. Errors: corrupt, io.
   virtual Status keep_own_half(bool /*is_child*/) { return {}; }
@@ -103,6 +107,7 @@ class GroupMachine : public group::StateMachine {
  private:
   friend class group_set::Errands;
   friend class group_set::Server;
+  friend class group_set::SplitRoom;
 
   /// The entry that is being applied.
   struct Applying {
@@ -119,6 +124,7 @@ class GroupMachine : public group::StateMachine {
   Result<Bytes> apply_delivery(const group_set::Delivery& delivery);
   Status run_due_timers();
   Result<Bytes> apply_split(uint32_t wanted);
+  Result<bool> try_cut();
   bool awaits_other_groups() const;
   Status assume_depth(uint32_t known);
   Status begin_own_half(bool is_child);
@@ -133,6 +139,7 @@ class GroupMachine : public group::StateMachine {
   group_set::StoredTimers timers_{split_};
   group_set::RecentChanges changes_;
   std::optional<Applying> applying_;
+  std::string_view cut_obstacle_;  // at the latest attempt that this process has applied
   uint64_t dropped_errors_ = 0;
   WaitQueue changed_, earlier_timer_, new_target_;
 };

@@ -24,6 +24,7 @@ group::StateMachine& Server::open(const GroupInfo& group) {
   if (replicas_.empty()) tasks_.spawn(make_folder());
   Replica& replica = replicas_[group.number];
   replica.errands.reset();  // of a replica that failed to start
+  replica.room.reset();
   replica.machine = make_({.store = member_.state(),
                            .defects = member_.options.defects,
                            .log = member_.options.log.child(options_.name),
@@ -33,6 +34,7 @@ group::StateMachine& Server::open(const GroupInfo& group) {
                            .has_node_groups = options_.has_node_groups,
                            .splits = directory_.splits()});
   replica.errands = std::make_unique<Errands>(member_, caller_, *replica.machine);
+  replica.room = std::make_unique<SplitRoom>(member_, directory_, options_.rpc_method, *replica.machine);
   return *replica.machine;
 }
 
@@ -79,6 +81,15 @@ Task<Result<Bytes>> Server::serve(RpcRequest call) {
       co_return co_await serve_position(request);
     case Request::kChangesAfter:
       co_return co_await serve_changes(request.group(), request.changes_after());
+    case Request::kSplitTo:
+      co_return co_await serve_split(request.group(), request.split_to(), call.deadline);
+    case Request::kObstacle:
+      co_return serve_obstacle(request.group());
+    case Request::kRoom: {
+      Reply reply;
+      reply.set_room_bytes(room_bytes(member_));
+      co_return reply.SerializeAsString();
+    }
     case Request::KIND_NOT_SET:
       break;
   }
@@ -95,6 +106,31 @@ Task<Result<Bytes>> Server::serve_entry(EntryRequest request, Bytes bytes, Insta
   CO_TRY(Bytes reply, co_await commit_entry(member_, id, std::move(bytes), request.entry_offset, deadline));
   append_index(reply, leader->stored_.applied().value);
   co_return reply;
+}
+
+/// Only the copy waits for room. The cut frees some, and clients wait for the steps behind it.
+Task<Result<Bytes>> Server::serve_split(uint32_t number, uint32_t depth, Instant deadline) {
+  CO_TRY(const auto leader, led(number));
+  const bool copies = leader->split_.index() && leader->depth() + 1 == depth && !leader->split_.has_copied_all();
+  if (copies && !replicas_.at(number).room->allows_copy()) {
+    Reply reply;
+    reply.set_waits(true);
+    co_return reply.SerializeAsString();
+  }
+  Entry step;
+  step.set_split_to(depth);
+  co_return co_await serve_entry({.group = number}, step.SerializeAsString(), deadline);
+}
+
+Result<Bytes> Server::serve_obstacle(uint32_t number) const {
+  constexpr Duration held_up_told_after = 10s;
+  TRY(const auto leader, led(number));
+  Reply reply;
+  if (!leader->split_.has_copied_all())
+    reply.set_obstacle(Bytes(replicas_.at(number).room->lack()));
+  else if (leader->split_.held_up_for(member_.ports.clock.wall_now()) >= held_up_told_after)
+    reply.set_obstacle(Bytes(leader->cut_obstacle_));
+  return reply.SerializeAsString();
 }
 
 Task<Status> Server::read(uint32_t number, const GroupSet::Reader& reader, bool yields) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "front/groups/group_errands.h"
+#include "front/groups/split_room.h"
 
 namespace asterism::group_set {
 
@@ -35,6 +36,7 @@ class Server {
   struct Replica {
     std::shared_ptr<GroupMachine> machine;
     std::unique_ptr<Errands> errands;
+    std::unique_ptr<SplitRoom> room;
   };
 
   group::StateMachine& open(const GroupInfo& group);
@@ -46,6 +48,8 @@ class Server {
   Task<Result<Bytes>> serve_position(const Request& request);
   Task<Result<Bytes>> serve_question(const Request& request);
   Task<Result<Bytes>> serve_changes(uint32_t number, uint64_t after);
+  Task<Result<Bytes>> serve_split(uint32_t number, uint32_t depth, Instant deadline);
+  Result<Bytes> serve_obstacle(uint32_t number) const;
   Reply changes_of(const GroupMachine& machine, uint64_t after) const;
 
   Member& member_;

@@ -79,6 +79,8 @@ uint32_t GroupSet::depth_of(uint32_t group) const { return parts_->directory.dep
 
 Task<Status> GroupSet::grow_to(uint32_t count, Instant deadline) { return parts_->growth.grow_to(count, deadline); }
 
+Task<std::vector<Problem>> GroupSet::problems() { return parts_->growth.problems(); }
+
 ShardId GroupSet::id(uint32_t group) const { return parts_->directory.find(group); }
 
 std::vector<uint32_t> GroupSet::existing() const { return parts_->directory.numbers(); }

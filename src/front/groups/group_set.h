@@ -2,6 +2,7 @@
 // See docs/internals/group-sets.md.
 #pragma once
 
+#include "engine/cluster/health.h"
 #include "engine/cluster/member.h"
 #include "front/groups/group_machine.h"
 
@@ -74,6 +75,8 @@ class GroupSet {
   uint32_t depth_of(uint32_t group) const;
   /// Splits groups until count() is at least this, which is at most Splits::places(). Errors: unsupported, timeout.
   Task<Status> grow_to(uint32_t count, Instant deadline);
+  /// A warning if a split waits for room on a disk, or has waited long for its cut.
+  Task<std::vector<Problem>> problems();
   /// The groups that were used so far, as far as this node knows.
   std::vector<uint32_t> existing() const;
   /// In the metadata, which knows its leader. 0 before its first use.

@@ -112,6 +112,17 @@ TEST_F(SplitEnds, TheChildGetsWhatChangesOnEitherSideOfTheCopy) {
   EXPECT_GT(child.records().size(), 900);
 }
 
+TEST_F(SplitEnds, WhatIsNotCopiedYetIsMeasured) {
+  const auto left_bytes = [&] {
+    StoredSplit::Measured measured;
+    while (!measured.is_complete) EXPECT_TRUE(parent.split.measure_some(measured));
+    return measured.bytes;
+  };
+  for (int i = 0; i < 1024; ++i) change(fmt::format("s{:04}", i), Bytes(1019, 'a'));
+  EXPECT_EQ(left_bytes(), 1 << 20);
+  split([&](int step) { EXPECT_EQ(left_bytes(), std::max(3 - step, 0) << 18); });
+}
+
 TEST_F(SplitEnds, TheCopyBeginsAnewWhenTheChildLagsTooFar) {
   for (const char* key : {"sa", "sb", "sc"}) change(key, "old");
   split([&](int step) {

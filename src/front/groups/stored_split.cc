@@ -14,6 +14,8 @@ static std::optional<uint64_t> digest_of(const std::optional<Bytes>& value) {
   return value ? std::optional(xxh3(*value)) : std::nullopt;
 }
 
+static Bytes records_end() { return Bytes(1, service_prefix[0] + 1); }
+
 static bool is_full(const Copy& copy, size_t bytes) {
   return bytes >= copy_bytes_wanted || std::cmp_greater_equal(copy.records_size(), copy_records_max);
 }
@@ -48,6 +50,7 @@ Status StoredSplit::load() {
   depth_ = state.depth();
   copied_to_ = state.copied_to();
   last_copy_ = state.last_copy();
+  held_up_us_ = state.held_up_us();
   return {};
 }
 
@@ -56,6 +59,7 @@ Status StoredSplit::save() {
   state.set_depth(depth_);
   state.set_copied_to(copied_to_);
   state.set_last_copy(last_copy_);
+  state.set_held_up_us(held_up_us_);
   return map_.write(make_key(KeyKind::split), state.SerializeAsString());
 }
 
@@ -64,6 +68,7 @@ Status StoredSplit::set_depth(uint32_t depth) {
   depth_ = depth;
   copied_to_.clear();
   last_copy_ = 0;
+  held_up_us_ = 0;
   return save();
 }
 
@@ -72,16 +77,32 @@ Status StoredSplit::send(const Copy& copy) {
   return outbox_.add(child(), '\0' + copy.SerializeAsString(), lane_bytes_max);
 }
 
+bool StoredSplit::has_copied_all() const { return copied_to_ == end_key(KeyKind::due); }
+
+Status StoredSplit::measure_some(Measured& measured) const {
+  const Bytes from = std::max({Bytes(service_prefix), copied_to_, measured.next});
+  measured.is_complete = true;
+  if (from >= records_end()) return {};
+  const uint64_t enough_bytes = measured.bytes + copy_bytes_wanted;
+  return map_.scan(from, records_end(), [&](BytesView key, BytesView value) {
+    measured.is_complete = measured.bytes < enough_bytes;
+    if (measured.is_complete)
+      measured.bytes += key.size() + value.size();
+    else
+      measured.next = key;
+    return measured.is_complete;
+  });
+}
+
 Result<StoredSplit::Progress> StoredSplit::copy_some() {
   TRY(const Lane lane, outbox_.lane_to(child()));
   if (lane.bytes() > child_lag_bytes_max) return Progress::waits;
-  const Bytes records_end = Bytes(1, service_prefix[0] + 1), timers = make_key(KeyKind::timer),
-              end = end_key(KeyKind::due);
-  if (copied_to_ == end) return lane.delivered() >= last_copy_ ? Progress::may_cut : Progress::waits;
+  if (has_copied_all()) return lane.delivered() >= last_copy_ ? Progress::may_cut : Progress::waits;
 
   Copy copy;
   copy.set_from(copied_to_.empty() ? Bytes(service_prefix) : copied_to_);
-  const Bytes& part_end = copy.from() < records_end ? records_end : end;
+  const Bytes timers = make_key(KeyKind::timer);
+  const Bytes part_end = copy.from() < records_end() ? records_end() : end_key(KeyKind::due);
   copy.set_to(part_end);
   size_t bytes = 0;
   TRY_STATUS(map_.scan(copy.from(), part_end, [&](BytesView key, BytesView value) {
@@ -97,7 +118,7 @@ Result<StoredSplit::Progress> StoredSplit::copy_some() {
   }));
   if (copy.from() >= timers && defects_.has(defect::split_without_timers)) copy.clear_records();
   TRY_STATUS(send(copy));
-  copied_to_ = copy.to() == records_end ? timers : copy.to();
+  copied_to_ = copy.to() == records_end() ? timers : copy.to();
   last_copy_ = lane.added() + 1;
   TRY_STATUS(save());
   return Progress::copied_some;
@@ -110,6 +131,7 @@ Status StoredSplit::send_changes() {
   if (sent || sent.error().code != ErrorCode::overloaded) return sent;
   // Each range replaces what the child has there, so it may keep what is outdated now.
   copied_to_.clear();
+  held_up_us_ = 0;
   return save();
 }
 
@@ -135,6 +157,18 @@ Status StoredSplit::cut() {
   last.set_is_last(true);
   TRY_STATUS(send(last));
   return set_depth(depth_ + 1);
+}
+
+Status StoredSplit::hold_up(WallTime now) {
+  if (held_up_for(now)) return {};
+  held_up_us_ = now.us;
+  return save();
+}
+
+std::optional<Duration> StoredSplit::held_up_for(WallTime now) const {
+  // After the clock has stepped back, the next hold_up() counts as the first.
+  if (held_up_us_ == 0 || now.us < held_up_us_) return std::nullopt;
+  return (now.us - held_up_us_) * 1us;
 }
 
 Result<bool> StoredSplit::receive(BytesView command) {

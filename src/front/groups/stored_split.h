@@ -2,6 +2,7 @@
 // through its outbox, and after them every change of what it has sent.
 #pragma once
 
+#include "engine/base/time.h"
 #include "front/groups/splits.h"
 #include "front/groups/stored_outbox.h"
 
@@ -35,6 +36,14 @@ class StoredSplit final : public OrderedMap {
   // At the parent.
 
   bool is_copying() const { return !copied_to_.empty(); }
+  bool has_copied_all() const;
+  struct Measured {
+    uint64_t bytes = 0;
+    Bytes next{};
+    bool is_complete = false;
+  };
+  /// Adds the next of the service's records that are not copied yet.
+  Status measure_some(Measured& measured) const;
   enum class Progress : uint8_t { copied_some, waits, may_cut };
   /// Sends the next records, unless the child lags. The first call begins the split.
   Result<Progress> copy_some();
@@ -42,6 +51,10 @@ class StoredSplit final : public OrderedMap {
   Status send_changes();
   /// After `may_cut`: halves the group's share, and tells the child that it has everything.
   Status cut();
+  /// After `may_cut`: the cut has to wait.
+  Status hold_up(WallTime now);
+  /// Since the first hold_up() of this split. None before that.
+  std::optional<Duration> held_up_for(WallTime now) const;
 
   // At the child.
 
@@ -66,6 +79,7 @@ class StoredSplit final : public OrderedMap {
   uint32_t depth_ = 0;
   Bytes copied_to_;
   uint64_t last_copy_ = 0;
+  int64_t held_up_us_ = 0;
   /// The copied keys that the entry has written, each with a digest of its value before. Replicas agree on what has
   /// changed, but one may write a value again that another knows to be there.
   std::map<Bytes, std::optional<uint64_t>, std::less<>> noted_;

@@ -89,9 +89,10 @@ Status Machine::end_entry() {
 }
 
 /// A restore, an import and an export that follows each know the groups that they have begun with.
-bool Machine::may_split() const {
-  const Settings& settings = head_.settings;
-  return restoring_ == 0 && settings.expiry_held_until_ms <= entry_ms() && !settings.is_tracked;
+std::string_view Machine::split_obstacle() const {
+  if (restoring_ != 0) return "it is being restored";
+  if (head_.settings.expiry_held_until_ms > entry_ms()) return "keys import --follow writes into it";
+  return head_.settings.is_tracked ? "keys export --follow reads it" : "";
 }
 
 Status Machine::keep_own_half(bool) {

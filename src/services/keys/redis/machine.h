@@ -56,7 +56,7 @@ class Machine final : public GroupMachine {
   Result<std::optional<Bytes>> answer(BytesView question) const override;
   Status load() override;
   Status end_entry() override;
-  bool may_split() const override;
+  std::string_view split_obstacle() const override;
   Status keep_own_half(bool is_child) override;
 
   Stage write_stage(Stage::Room room);

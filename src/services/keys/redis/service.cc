@@ -46,8 +46,12 @@ class RedisService final : public Service {
       CO_TRY(const Head head, co_await server_.groups.head(group, deadline));
       for (uint32_t number = 0; number < databases; ++number) keys += head.databases[number].keys;
     }
-    co_return Holdings{.counts = {{"keys", keys}}};
+    Holdings held{.counts = {{"keys", keys}}};
+    if (const uint32_t count = server_.groups.set().count(); count > root_groups)
+      held.counts.push_back({"groups", count});
+    co_return held;
   }
+  Task<Result<std::vector<Problem>>> problems() override { co_return co_await server_.groups.set().problems(); }
 
   std::vector<ServiceRoute> routes() override { return redis_routes(server_); }
   ServiceBackup* backup() override { return &backup_; }

@@ -37,6 +37,30 @@ TEST(SlotSplits, KeysScriptsAndExpiriesMoveAndEachKeyCountsOnce) {
   EXPECT_EQ(nodes.count_sharded_keys(), 0);
 }
 
+TEST(SlotSplits, ASplitWaitsUntilAllItsNodesHaveRoomAndSaysSo) {
+  Nodes nodes;
+  TestClient& client = nodes.open(0, proxied_port);
+  for (int i = 0; i < 8; ++i) ASSERT_EQ(client(fmt::format("set {}{} {}", moving_tag(), i, Bytes(1 << 20, 'x'))), "OK");
+  nodes.simulation.run_for(10s);
+  sim::FileStore& files = nodes.simulation.machine(2).disk().store();
+  // The reserve takes 512 MiB of a disk that has been large.
+  files.set_capacity(files.used_bytes() + ((512 + 24) << 20));
+  nodes.simulation.run_for(10s);
+  const auto problems = [&] { return finish(nodes.node(1).machine, nodes.node(1).service->problems()).value(); };
+  ASSERT_TRUE(problems().empty());
+
+  nodes.split();
+  EXPECT_THAT(nodes.open(0, sharded_port)("cluster slots"), HasSubstr("[0 1023 "));
+  ASSERT_EQ(problems().size(), 1);
+  EXPECT_THAT(problems()[0].what, StartsWith("the split of group 1 waits: it needs 17 MiB on the disk of n3, which"));
+  EXPECT_EQ(client("incr " + moving_tag()), "1");
+
+  files.set_capacity(UINT64_MAX);
+  nodes.simulation.run_for(10s);
+  EXPECT_THAT(nodes.open(0, sharded_port)("cluster slots"), HasSubstr("[512 1023 "));
+  EXPECT_TRUE(problems().empty());
+}
+
 TEST(SlotSplits, ABlockedClientAndAWatchFollowTheirKeys) {
   Nodes nodes;
   const std::string list = moving_tag() + "list", kept = moving_tag() + "kept", changed = moving_tag() + "changed";

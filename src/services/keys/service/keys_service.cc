@@ -46,6 +46,7 @@ class KeysService final : public Service, ServiceBackup {
     co_return Holdings{.counts = joined(std::move(keys.counts), std::move(znodes.counts))};
   }
 
+  Task<Result<std::vector<Problem>>> problems() override { return redis_->problems(); }
   std::vector<ServiceRoute> routes() override { return joined(redis_->routes(), zookeeper_->routes()); }
   ServiceBackup* backup() override { return this; }
 

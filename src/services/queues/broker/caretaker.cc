@@ -123,7 +123,7 @@ Task<void> Caretaker::watch_errands() {
 
 Task<void> Caretaker::run_errands(uint32_t group) {
   while (has_errands(group))
-    if (!groups_.is_leader(group) || !co_await run_round(group)) co_await sleep_for(errands_checked_every);
+    if (!groups_.may_forward(group) || !co_await run_round(group)) co_await sleep_for(errands_checked_every);
   running_errands_.erase(group);
 }
 

@@ -10,7 +10,7 @@ namespace {
 /// Collected steps are staged before they exceed this. Each message and settlement counts with staged_item_weight more.
 constexpr size_t staged_bytes_wanted = 512 << 10, staged_item_weight = 256;
 
-/// One attempt. Errors also: wrong_epoch (a group has split, and nothing was done).
+/// One attempt. Errors also: wrong_epoch (a group has split or is about to, and nothing was done).
 class Commit {
  public:
   /// Without `knows_local_queues`, a queue that is missing under its name alone fails the attempt with not_found.
@@ -247,12 +247,15 @@ class Commit {
 
 Task<Result<std::vector<bool>>> commit_despite_splits(ClientLink& link, const TransactionContent& content,
                                                       bool knows_local_queues) {
+  constexpr Duration split_pause = 50ms;
+  const Instant deadline = link.broker.context.executor.now() + request_limit;
   while (true) {
     const uint32_t known_groups = link.broker.groups.count();
     Result<std::vector<bool>> is_routed = co_await Commit(link, content, knows_local_queues).run();
-    const bool has_met_split =
-        !is_routed && is_routed.error().code == ErrorCode::wrong_epoch && link.broker.groups.count() > known_groups;
-    if (!has_met_split) co_return is_routed;
+    if (is_routed || is_routed.error().code != ErrorCode::wrong_epoch) co_return is_routed;
+    if (link.broker.groups.count() > known_groups) continue;
+    if (link.broker.context.executor.now() >= deadline) co_return is_routed;
+    co_await sleep_for(split_pause);
   }
 }
 

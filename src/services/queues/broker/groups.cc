@@ -48,7 +48,7 @@ class QueueGroups::Machine final : public GroupMachine, Queues::Effects {
     call_caretaker();
     return queues.load();
   }
-  bool may_split() const override { return queues.may_split().value_or(false); }
+  std::string_view split_obstacle() const override { return queues.split_obstacle().value_or("a read has failed"); }
   /// The origin of deliveries is twice the index of the child that the latest split has added, plus 1 in that child.
   Status keep_own_half(bool is_child) override {
     const group_set::Splits& splits = groups_.splits();
@@ -62,6 +62,7 @@ class QueueGroups::Machine final : public GroupMachine, Queues::Effects {
     const std::optional<uint32_t> index = groups_.splits().index_of(number());
     return !index || groups_.place_of(name) % groups_.splits().modulus(depth()) == *index;
   }
+  bool awaits_split() const override { return is_settling(now()); }
   WallTime time() const override { return now(); }
   FeatureLevel level() const override { return GroupMachine::level(); }
   void wake(BytesView subject) override { notify(subject); }
@@ -173,6 +174,10 @@ bool QueueGroups::has_local_queues() const {
   return std::ranges::any_of(known(), [this](uint32_t group) {
     return !splits().index_of(group) && replica(group) != nullptr && replica(group)->head().queues() > 0;
   });
+}
+
+bool QueueGroups::may_forward(uint32_t group) const {
+  return is_leader(group) && !set_.machine(group)->is_settling(member_.ports.clock.wall_now());
 }
 
 const Records* QueueGroups::replica(uint32_t group) const {

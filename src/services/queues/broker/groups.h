@@ -51,6 +51,8 @@ class QueueGroups {
   /// 0 before its first use.
   ShardId id(uint32_t group) const { return set_.id(group); }
   bool is_leader(uint32_t group) const { return set_.is_leader(group); }
+  /// Whether this node leads the group, and no split waits for its outbox to become empty.
+  bool may_forward(uint32_t group) const;
   /// Null if this node has no replica. It may be stale, and must not be used after a co_await.
   const Records* replica(uint32_t group) const;
   /// Of the replicas on this node.
@@ -79,6 +81,7 @@ class QueueGroups {
   /// Waits until the dead letters that have left the queues of the group and its children are in their targets, but for
   /// those whose node is down. With `only_to`, for those to that root's family. Errors: unsupported, timeout.
   Task<Status> await_dead_letters(uint32_t group, std::optional<uint32_t> only_to = {});
+  Task<std::vector<Problem>> problems() { return set_.problems(); }
   Task<std::vector<std::string>> verify(Instant deadline) { return set_.verify(deadline); }
 
  private:

@@ -161,7 +161,7 @@ bool LetterForwarder::has_letters(Keeper keeper) const {
 Task<void> LetterForwarder::forward_all(Keeper keeper) {
   Duration pause = letters_pause_least;
   while (has_letters(keeper)) {
-    if (groups_.is_leader(keeper.group)) {
+    if (groups_.may_forward(keeper.group)) {
       Round round(*this, keeper);
       const Status forwarded = co_await round.run();
       if (forwarded) {

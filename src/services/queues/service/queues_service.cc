@@ -119,8 +119,13 @@ class QueueService final : public Service, public UserPrograms, public NodeData 
       queues += answer.head().queues();
       messages += answer.head().messages();
     }
-    co_return Holdings{.counts = {{"queues", queues}, {"messages", messages}}};
+    Holdings held{.counts = {{"queues", queues}, {"messages", messages}}};
+    if (const uint32_t count = broker_.groups.count(); count > broker_.groups.splits().roots)
+      held.counts.push_back({"groups", count});
+    co_return held;
   }
+
+  Task<Result<std::vector<Problem>>> problems() override { co_return co_await broker_.groups.problems(); }
 
   /// The consumers are programs of users, but no node runs them.
   Task<void> hand_over(Instant) override { co_return; }

@@ -250,14 +250,19 @@ Status Queues::forward(const proto::Command::Forward& step) {
   if (step.errand() != head.first_errand() || step.errand() == head.errands_end()) return outdated();
   TRY(auto errand, records_.read<proto::Errand>(key::errand(step.errand())));
   if (errand.forwarded_to() != step.forwarded_to()) return outdated();
+  // After a split both halves have the errand, and the one without its queue only takes the steps.
+  const bool is_own = effects_.owns(key::name(errand.queue()));
   if (!step.has_target()) {
     records_.change_head().set_first_errand(step.errand() + 1);
-    if (errand.has_place() && errand.forwarded_to().empty())
+    if (is_own && errand.has_place() && errand.forwarded_to().empty())
       effects_.note_discard(Discard::dead_letter, errand.queue(), 1);
     if (errand.has_place()) TRY_STATUS(erase_message(errand.queue().id(), errand.place()));
     return records_.erase(key::errand(step.errand()));
   }
-  TRY_STATUS(send_dead_letter(errand, step));
+  if (is_own)
+    TRY_STATUS(send_dead_letter(errand, step));
+  else
+    errand.set_forwarded_to(step.target().name());
   return records_.put(key::errand(step.errand()), errand.SerializeAsString());
 }
 

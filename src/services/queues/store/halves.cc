@@ -4,19 +4,18 @@
 
 namespace asterism::queues {
 
-/// Errands, parked letters, staged transactions and unfinished bodies name no single queue, and are soon done.
-Result<bool> Queues::may_split() const {
-  if (records_.head().first_errand() < records_.head().errands_end()) return false;
-  for (const Bytes& prefix : {key::parkings(), key::of(key::holder_transactions)}) {
-    TRY(const auto first, records_.first_pairs(prefix, "", 1));
-    if (!first.empty()) return false;
-  }
+/// These name no single queue, and are soon done. An errand names one: both halves keep it, and its owner sends it.
+Result<std::string_view> Queues::split_obstacle() const {
+  TRY(const auto parkings, records_.first_pairs(key::parkings(), "", 1));
+  if (!parkings.empty()) return "its dead letters wait for their queues";
+  TRY(const auto transactions, records_.first_pairs(key::of(key::holder_transactions), "", 1));
+  if (!transactions.empty()) return "a transaction is being committed";
   TRY(const auto bodies, records_.first_pairs(key::of(key::large_body), "", records_.head().large_bodies()));
   for (const auto& [at, value] : bodies) {
     TRY(const auto body, parsed<proto::LargeBody>(value));
-    if (!body.has_message()) return false;
+    if (!body.has_message()) return "a large message is arriving";
   }
-  return true;
+  return "";
 }
 
 Status Queues::keep_own_half(bool is_child, uint64_t first_delivery) {

@@ -32,6 +32,8 @@ class Queues {
     virtual void note_discard(Discard reason, const proto::QueueName& queue, uint64_t messages) = 0;
     /// Whether a queue with this key::name belongs to the group.
     virtual bool owns(BytesView) const { return true; }
+    /// See GroupMachine::is_settling().
+    virtual bool awaits_split() const { return false; }
 
    protected:
     ~Effects() = default;
@@ -44,12 +46,13 @@ class Queues {
 
   /// Errors, after which nothing has changed: not_found; already_exists (the queue is exclusive to another connection);
   /// unauthorized (an exclusive consumer); invalid_argument (in use, not empty), too_large; closed (the holder is
-  /// dropped); wrong_epoch (another revision, or step of an errand; the id of a local queue is too low); overloaded.
+  /// dropped); wrong_epoch (another revision, or step of an errand; the id of a local queue is too low; a transaction
+  /// must wait for a split); overloaded.
   Result<proto::Outcome> take(const proto::Command& command);
   /// None: ask again after a wake() of key::holder or key::state. Errors: not_found, closed.
   Result<std::optional<proto::Answer>> answer(const proto::Question& question) const;
   // halves.cc: as those of GroupMachine. Later deliveries get numbers behind `first_delivery`.
-  Result<bool> may_split() const;
+  Result<std::string_view> split_obstacle() const;
   Status keep_own_half(bool is_child, uint64_t first_delivery);
   const Records& records() const { return records_; }
 

@@ -43,6 +43,7 @@ class Replica : Queues::Effects {
   std::optional<uint32_t> unreachable_group;  // its outbox is full
   size_t timers_run = 0;
   FeatureLevel feature_level = newest_feature_level;
+  bool owns_queues = true, is_settling = false;
 
  private:
   void run_timers() {
@@ -70,6 +71,8 @@ class Replica : Queues::Effects {
     return {};
   }
   void call_caretaker() override {}
+  bool owns(BytesView) const override { return owns_queues; }
+  bool awaits_split() const override { return is_settling; }
   void note_discard(Discard reason, const proto::QueueName&, uint64_t messages) override {
     discarded[reason] += messages;
   }

@@ -53,6 +53,10 @@ Status Queues::stage(uint64_t holder, const proto::Command::Stage& command, prot
   const uint64_t id = command.transaction();
   const Bytes at = key::of(key::holder_transactions, {holder, id});
   TRY(const auto stored, records_.get(at));
+  // Transactions that overlap would leave no moment for the cut.
+  const bool is_one_command = command.commits() && command.others().empty();
+  if (!stored && !is_one_command && effects_.awaits_split())
+    return fail(ErrorCode::wrong_epoch, "the group is about to split");
   TRY(auto staged, parsed<Staged>(stored.value_or("")));
   TRY(const proto::Command::Stage part, reserve(command, outcome));
   TRY_STATUS(records_.add(key::staged_part(holder, id, staged.parts_end()), part.SerializeAsString()));

@@ -44,6 +44,21 @@ class StagedQueues : public QueueStore {
   Replica coordinator;
 };
 
+TEST_F(StagedQueues, WhileASplitWaitsTransactionsEndAndNoneBegins) {
+  stage_transfer();
+  group.is_settling = true;
+  proto::Command other = part("x");
+  other.mutable_stage()->set_transaction(transaction + 1);
+  EXPECT_EQ(group.take(other).error().code, ErrorCode::wrong_epoch);
+  must(part("d"));
+  EXPECT_NE(group.queues->split_obstacle(), "");
+  ASSERT_TRUE(commit());
+  hand_over();
+  EXPECT_EQ(group.queues->split_obstacle(), "");
+  EXPECT_EQ(delivered(second_holder), "2b 2c");
+  EXPECT_EQ(delivered(first_holder), "1d");  // the acknowledgement has made room
+}
+
 TEST_F(StagedQueues, ACommitOutlivesTheClientsNode) {
   stage_transfer();
   ASSERT_TRUE(commit());
