@@ -10,6 +10,7 @@ import requests
 
 from applications import call, deploy, erlang, objects
 from cluster import Cluster, command, peak_resident_mb, wait_until
+from views import Sql
 
 # The count is kept in memory, so that a second instance would repeat a value.
 COUNTERS = """local counter = {}
@@ -65,6 +66,24 @@ def under_faults(cluster, keys, rounds, timeout):
         finally:
             stop.touch()
         return json.loads(loading.result())
+
+
+def groups(cluster):
+    with Sql(cluster) as sql:
+        return len(sql("SELECT leader FROM asterism_groups WHERE scope = 'objects/'"))
+
+
+def test_groups_split_under_load_and_faults_and_a_backup_fits_fewer(tmp_path):
+    with Cluster(tmp_path / "data", object_groups=96) as cluster:
+        deploy(cluster, "counters", COUNTERS, "--objects")
+        under_faults(cluster, 3000, rounds=1, timeout=300)
+        wait_until(lambda: groups(cluster) == 96 and objects(cluster, "counters")["objects"] == 3000, 300, "all splits", every=1)
+        counts = [call(cluster, "counters", "read", key) for key in range(1, 50)]
+        assert command("backup", tmp_path / "backup", "--data", cluster.data, timeout=300).returncode == 0
+    with Cluster(tmp_path / "other") as other:
+        assert command("restore", tmp_path / "backup", "--data", other.data, timeout=300).returncode == 0
+        assert objects(other, "counters")["objects"] == 3000
+        assert [call(other, "counters", "read", key) for key in range(1, 50)] == counts
 
 
 def test_no_state_or_timer_is_lost_under_faults(tmp_path):

@@ -15,8 +15,10 @@ inline constexpr Defect serve_after_split{"serve_after_split"};
 inline constexpr Defect reorder_after_split{"reorder_after_split"};
 /// The group that a queue moves to deletes its unacknowledged messages.
 inline constexpr Defect split_without_deliveries{"split_without_deliveries"};
+/// A group splits while its objects run.
+inline constexpr Defect split_running_objects{"split_running_objects"};
 
-inline constexpr Defect of_splits[] = {split_without_changes, split_without_timers, serve_after_split,
-                                       reorder_after_split, split_without_deliveries};
+inline constexpr Defect of_splits[] = {split_without_changes, split_without_timers,     serve_after_split,
+                                       reorder_after_split,   split_without_deliveries, split_running_objects};
 
 }  // namespace asterism::defect

@@ -1,7 +1,7 @@
 // Planted bugs of applications: see engine/base/defects.h.
 #pragma once
 
-#include "engine/base/defects.h"
+#include "front/groups/split_defects.h"
 
 namespace asterism::applications::defect {
 
@@ -24,8 +24,10 @@ inline constexpr Defect save_objects_in_background{"save_objects_in_background"}
 /// A timer is removed although its handler has failed.
 inline constexpr Defect drop_failed_timers{"drop_failed_timers"};
 
-inline constexpr Defect all[] = {
-    run_without_lease,    take_over_early,     save_in_background,         keep_removed_state, upgrade_without_init,
-    keep_claimed_objects, resend_object_calls, save_objects_in_background, drop_failed_timers};
+inline constexpr Defect all[] = {run_without_lease,    take_over_early,
+                                 save_in_background,   keep_removed_state,
+                                 upgrade_without_init, keep_claimed_objects,
+                                 resend_object_calls,  save_objects_in_background,
+                                 drop_failed_timers,   asterism::defect::split_running_objects};
 
 }  // namespace asterism::applications::defect

@@ -44,6 +44,15 @@ inline constexpr ServiceSetting erlang_cookie{
     .option = "--erlang-cookie",
     .help = "The secret that Erlang nodes need; the default works only on loopback and without logins (asterism)"};
 
+inline constexpr ServiceSetting object_groups_setting{
+    .name = "object_groups",
+    .type = ServiceSetting::Type::number,
+    .standard = "24",
+    .least = 24,
+    .most = 384,
+    .option = "--object-groups",
+    .help = "The least number of groups for objects; more than 24 nodes get more by themselves (24)"};
+
 inline constexpr ServiceSetting application_hosts{
     .name = "application_hosts",
     .reaches_outside = true,

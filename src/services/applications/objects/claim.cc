@@ -9,10 +9,10 @@ Status Claim::check() const {
 
 Task<Result<proto::Answer>> Claim::ask(proto::Question question) {
   CO_TRY_STATUS(check());
-  question.set_epoch(epoch_);
+  question.set_epoch(epoch());
   // After a change of leader the replica of this node may lack writes that were acknowledged.
   const Table* table = store_.replica(group_);
-  const bool is_current = table != nullptr && table->head().epoch() == epoch_ && table->head().writes() >= writes_;
+  const bool is_current = table != nullptr && table->head().epoch() == epoch() && table->head().writes() >= writes_;
   if (is_current) co_return table->answer(question);
   auto answer = co_await store_.ask(group_, std::move(question), executor_.now() + request_limit);
   if (!answer && answer.error().code == ErrorCode::wrong_epoch) is_lost_ = true;
@@ -24,7 +24,7 @@ Task<Status> Claim::write(uint64_t application, std::string name, proto::Object 
   proto::Command command;
   command.set_application(application);
   command.set_name(std::move(name));
-  command.mutable_write()->set_epoch(epoch_);
+  command.mutable_write()->set_epoch(epoch());
   *command.mutable_write()->mutable_change() = std::move(change);
   const auto head = co_await store_.propose(group_, std::move(command), executor_.now() + request_limit);
   if (head) {
@@ -40,7 +40,7 @@ Task<Status> Claim::write(uint64_t application, std::string name, proto::Object 
 
 Task<Status> Claim::confirm(Instant deadline) {
   CO_TRY(const proto::Answer answer, co_await store_.ask(group_, proto::Question(), deadline));
-  if (answer.head().epoch() != epoch_) is_lost_ = true;
+  if (answer.head().epoch() != epoch()) is_lost_ = true;
   co_return check();
 }
 

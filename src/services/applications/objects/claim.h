@@ -12,10 +12,12 @@ class Claim {
 
   /// `head`: the outcome of the command `claim`.
   Claim(Store& store, Executor& executor, uint32_t group, const proto::Head& head)
-      : store_(store), executor_(executor), group_(group), epoch_(head.epoch()), writes_(head.writes()) {}
+      : store_(store), executor_(executor), group_(group), claimed_(head), writes_(head.writes()) {}
 
   uint32_t group() const { return group_; }
-  uint64_t epoch() const { return epoch_; }
+  uint64_t epoch() const { return claimed_.epoch(); }
+  /// A group does not split while it is claimed.
+  bool owns(BytesView object) const { return objects::owns(claimed_, object); }
   /// Another node has claimed the group, or a write has no outcome. Only a new epoch keeps such a write from taking
   /// effect later, so all further requests fail.
   bool is_lost() const { return is_lost_; }
@@ -33,7 +35,7 @@ class Claim {
   Store& store_;
   Executor& executor_;
   const uint32_t group_;
-  const uint64_t epoch_;
+  const proto::Head claimed_;
   uint64_t writes_;  // Head::writes after its latest write
   bool is_lost_ = false;
 };

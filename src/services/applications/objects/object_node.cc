@@ -26,7 +26,11 @@ ObjectNode::ObjectNode(const InstanceParts& parts, Store& store)
                         }},
       timers_(parts.context.executor, parts.context.clock, store,
               [this](uint32_t group, Call call) { return tenure(group).call(std::move(call), now() + answer_limit); }),
-      tasks_(parts.context.executor) {}
+      tasks_(parts.context.executor) {
+  store.on_split_waits = [this](uint32_t group) { tenure(group).make_way_for_split(); };
+}
+
+ObjectNode::~ObjectNode() { parts_.store.on_split_waits = nullptr; }
 
 Tenure& ObjectNode::tenure(uint32_t group) {
   return tenures_.try_emplace(group, parts_, definitions_, group).first->second;
@@ -118,7 +122,8 @@ Task<Result<Bytes>> ObjectNode::serve_call(RpcRequest request) {
 
 Task<Result<Bytes>> ObjectNode::serve_give_up(RpcRequest request) {
   CO_TRY(const proto::GiveUp sent, parsed<proto::GiveUp>(request.payload));
-  if (sent.group() >= Store::groups) co_return fail(ErrorCode::invalid_argument, "there is no group {}", sent.group());
+  if (sent.group() >= parts_.store.count_max())
+    co_return fail(ErrorCode::invalid_argument, "there is no group {}", sent.group());
   CO_TRY_STATUS(co_await tenure(sent.group()).give_up(sent.epoch()));
   co_return Bytes();
 }

@@ -11,6 +11,7 @@ namespace asterism::applications::objects {
 class ObjectNode {
  public:
   ObjectNode(const InstanceParts& parts, Store& store);
+  ~ObjectNode();
 
   /// The pid of the Router for the name of an application or of its process `http`. Errors: not_found (the application
   /// has no objects), unavailable.

@@ -10,7 +10,7 @@ namespace asterism::applications::objects {
 class Store {
  public:
   /// Released. Two, three, four, six, eight and twelve nodes lead equal shares.
-  static constexpr uint32_t groups = 24;
+  static constexpr uint32_t root_groups = 24;
 
   /// Keys of objects, ascending.
   struct Page {
@@ -18,10 +18,17 @@ class Store {
     bool more = false;
   };
 
-  explicit Store(Member& member);
+  /// See GroupSet::Options::groups_least.
+  explicit Store(Member& member, uint32_t groups_least = 0);
 
+  /// Called on every replica while a group's split waits for the command `release`. May be empty.
+  std::function<void(uint32_t group)> on_split_waits;
+
+  /// As far as this node knows. The groups have the numbers below it.
+  uint32_t count() const { return groups_.count(); }
+  uint32_t count_max() const { return groups_.splits().places(); }
   /// Objects of different applications that have one key lie in one group.
-  uint32_t group_of(BytesView key) const { return groups_.group_of(key); }
+  uint32_t group_of(BytesView key) const { return groups_.owner_of(place_of(key)); }
   bool exists(uint32_t group) const { return static_cast<bool>(groups_.id(group)); }
   bool is_leader(uint32_t group) const { return groups_.is_leader(group); }
   /// As far as this node knows; 0: none that is up.
@@ -49,11 +56,17 @@ class Store {
   /// The groups reject the application's writes from then on, and delete its objects in the background.
   Task<Status> drop(uint64_t application, Instant deadline);
 
+  Task<std::vector<Problem>> problems() { return groups_.problems(); }
   Task<std::vector<std::string>> verify(Instant deadline) { return groups_.verify(deadline); }
 
  private:
   class Machine;
-  Task<Result<std::vector<uint32_t>>> existing_groups(Instant deadline);
+  /// Says whether it wants the group's next objects.
+  using TakeAnswer = std::function<Task<Result<bool>>(const proto::Answer&)>;
+
+  uint32_t place_of(BytesView key) const { return group_set::group_of(key, count_max()); }
+  Task<Result<proto::Answer>> ask_at(GroupSet::Target target, const proto::Question& question, Instant deadline);
+  Task<Status> ask_all(proto::Question question, TakeAnswer take, Instant deadline);
 
   Member& member_;
   WaitQueue timer_news_;

@@ -1,5 +1,6 @@
 #include "services/applications/objects/table.h"
 
+#include "engine/base/hash.h"
 #include "services/applications/defects.h"
 
 namespace asterism::applications::objects {
@@ -44,6 +45,21 @@ Bytes time_key(uint64_t application, BytesView object, const proto::Timer& timer
   return key.append(timer.name());
 }
 
+struct RecordKey {
+  uint64_t application = 0;
+  char kind = 0;
+  BytesView object{};
+};
+
+/// Of a key behind its `o`.
+RecordKey parse_record_key(BytesView key) {
+  ByteReader in(key);
+  RecordKey parts{.application = in.u64_be(), .kind = static_cast<char>(in.u8())};
+  if (parts.kind == time_kind) in.u64_be();
+  parts.object = parts.kind == size_kind ? in.rest() : in.sized();
+  return parts;
+}
+
 /// The first key behind all that begin with the prefix, which has a byte below ff.
 Bytes end_of(Bytes prefix) {
   while (prefix.back() == '\xff') prefix.pop_back();
@@ -75,6 +91,10 @@ void account(proto::Usage& usage, const proto::Size& before, const proto::Size& 
 
 }  // namespace
 
+bool owns(const proto::Head& head, BytesView object) {
+  return head.modulus() == 0 || xxh3(object) % head.modulus() == head.remainder();
+}
+
 Status parse_into(BytesView bytes, google::protobuf::MessageLite& message) {
   if (message.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) return {};
   return fail(ErrorCode::corrupt, "a malformed {}", message.GetTypeName());
@@ -101,7 +121,46 @@ Status Table::load() {
 Status Table::claim(uint32_t node) {
   head_.set_epoch(head_.epoch() + 1);
   head_.set_holder(node);
-  return map_.apply(Changes{{Bytes(head_key), head_.SerializeAsString()}});
+  return save_head();
+}
+
+Status Table::release(uint64_t epoch) {
+  TRY_STATUS(check_epoch(epoch));
+  return claim(0);
+}
+
+Status Table::save_head() { return map_.apply(Changes{{Bytes(head_key), head_.SerializeAsString()}}); }
+
+Status Table::keep_share(uint32_t modulus, uint32_t remainder) {
+  head_.set_modulus(modulus);
+  head_.set_remainder(remainder);
+  return save_head();
+}
+
+Result<std::optional<Bytes>> Table::sweep(BytesView from) {
+  Changes changes;
+  std::optional<Bytes> next;
+  size_t seen = 0;
+  Status read;
+  TRY_STATUS(scan_below(map_, "o", from, [&](BytesView key, BytesView stored) {
+    if (++seen > dropped_at_once) {
+      next = key;
+      return false;
+    }
+    const RecordKey record = parse_record_key(key);
+    if (owns(head_, record.object)) return true;
+    changes.push_back({Bytes("o").append(key), std::nullopt});
+    const auto application = applications_.find(record.application);
+    if (record.kind != size_kind || application == applications_.end()) return true;
+    proto::Size size;
+    read = parse_into(stored, size);
+    account(application->second.usage, size, proto::Size());
+    changes.push_back({usage_key(record.application), application->second.usage.SerializeAsString()});
+    return read.has_value();
+  }));
+  TRY_STATUS(read);
+  TRY_STATUS(map_.apply(changes));
+  return next;
 }
 
 Status Table::check_epoch(uint64_t epoch) const {
@@ -273,6 +332,7 @@ Status Table::list_objects(const proto::Question& question, proto::Answer& answe
   Status read;
   TRY_STATUS(
       scan_below(map_, size_key(question.application(), ""), question.from(), [&](BytesView key, BytesView stored) {
+        if (!owns(head_, key)) return true;
         const bool is_full =
             static_cast<uint32_t>(answer.objects_size()) >= question.most() || bytes >= contents_bytes_wanted;
         answer.set_more(is_full);
@@ -326,7 +386,8 @@ Result<std::vector<Table::DueTimer>> Table::due(uint64_t application, WallTime n
     const WallTime time{static_cast<int64_t>(in.u64_be())};
     first = std::min(first, time);
     if (time > now || timers.size() == most) return false;
-    timers.push_back({.time = time, .object = Bytes(in.sized()), .name = Bytes(in.rest())});
+    const BytesView object = in.sized();
+    if (owns(head_, object)) timers.push_back({.time = time, .object = Bytes(object), .name = Bytes(in.rest())});
     return true;
   }));
   if (!after) found->second.no_timer_before = first;

@@ -37,12 +37,19 @@ class Table {
   const std::map<uint64_t, Application>& applications() const { return applications_; }
 
   Status claim(uint32_t node);
+  /// Nobody holds the group until the next claim. Errors: wrong_epoch.
+  Status release(uint64_t epoch);
   /// Atomic. Errors: wrong_epoch, too_large, not_found (the application was dropped).
   Status write(uint64_t application, BytesView name, const proto::Command::Write& write);
   /// As write(), in any epoch.
   Status change(uint64_t application, BytesView name, const proto::Object& change);
   /// Returns the `from` of the next call; none if the application has no records left.
   Result<std::optional<Bytes>> drop(uint64_t application, BytesView from);
+
+  /// After a split. The other objects are out of sight at once, but count in the usage until sweep() has deleted them.
+  Status keep_share(uint32_t modulus, uint32_t remainder);
+  /// Returns the `from` of the next call; none at the end.
+  Result<std::optional<Bytes>> sweep(BytesView from);
 
   /// Errors: wrong_epoch, unsupported.
   Result<proto::Answer> answer(const proto::Question& question) const;
@@ -53,6 +60,7 @@ class Table {
  private:
   using Changes = std::vector<OrderedMap::Change>;
 
+  Status save_head();
   Status check_epoch(uint64_t epoch) const;
   Result<proto::Usage> usage_of(uint64_t application) const;
   Status change_values(uint64_t application, const proto::Object& change, proto::Size& size, Changes& changes) const;
@@ -67,6 +75,9 @@ class Table {
   proto::Head head_;
   std::map<uint64_t, Application> applications_;
 };
+
+/// Whether the object belongs to the group with this head, if it has ever belonged to it or to its parent.
+bool owns(const proto::Head& head, BytesView object);
 
 /// Errors: corrupt.
 Status parse_into(BytesView bytes, google::protobuf::MessageLite& message);

@@ -13,6 +13,7 @@ constexpr Duration claim_limit = 3s, give_up_limit = ObjectHost::drain_limit + 5
 constexpr Duration host_wait_limit = 1s;
 /// Objects that have been paused for so long are stopped, so that their callers get an error.
 constexpr Duration objects_pause_max = 5s;
+constexpr Duration cut_wait_limit = 1s, cut_poll = 10ms;
 /// A host's epoch is the group's, followed by so many bits of a count.
 constexpr int host_count_bits = 20;
 
@@ -43,10 +44,10 @@ Task<Status> Tenure::hand_to_host(Call& call, OneShot<Term>& outcome) {
   while (true) {
     CO_TRY(const auto definition, co_await definitions_.find(call.application));
     if (!parts_.store.is_leader(group_)) co_return not_started("its group has no leader");
-    wanted_at_ = now();
-    if (!std::exchange(is_kept_, true)) tasks_.spawn(keep());
+    want();
     const bool may_run = claim_ && !claim_->is_lost() && claim_->epoch() != leaving_epoch_ && now() < lease_end_;
     if (may_run) {
+      if (!claim_->owns(call.key)) co_return not_started("its group has split");
       CO_TRY(ObjectHost * host, host_for(definition));
       if (host != nullptr) {
         host->add(std::move(call), outcome.sender());
@@ -79,11 +80,22 @@ Result<ObjectHost*> Tenure::host_for(const std::shared_ptr<const Definition>& de
   return made.get();
 }
 
+void Tenure::want() {
+  wanted_at_ = now();
+  if (!std::exchange(is_kept_, true)) tasks_.spawn(keep());
+}
+
+void Tenure::make_way_for_split() {
+  if (!parts_.store.is_leader(group_)) return;
+  split_waits_ = true;
+  want();
+}
+
 /// Runs while objects are loaded or wanted. The claim outlasts it, so that an idle group costs nothing.
 Task<void> Tenure::keep() {
   while (!hosts_.empty() || now() - wanted_at_ < host_wait_limit) {
     if (!claim_ && parts_.store.is_leader(group_)) (void)co_await claim();
-    if (claim_) co_await renew();
+    if (claim_) co_await (split_waits_ ? release() : renew());
     tidy();
     news_.wake_all();
     if (!hosts_.empty() && !std::exchange(is_following_, true)) tasks_.spawn(follow_definitions());
@@ -127,6 +139,22 @@ Task<void> Tenure::renew() {
   if (answer->head().epoch() != epoch && !keeps_claimed_objects()) co_return end();
   lease_end_ = sent + own_lease_time;
   for (const auto& [name, host] : hosts_) host->extend_lease(lease_end_);
+}
+
+/// Only a holder knows that the objects of earlier ones have stopped too.
+Task<void> Tenure::release() {
+  proto::Command command;
+  command.set_release(claim_->epoch());
+  if (co_await give_up(command.release())) {
+    const auto head = co_await parts_.store.propose(group_, std::move(command), now() + claim_limit);
+    // A claim before the cut would hold it up again.
+    const auto awaits_cut = [&] {
+      const Table* table = parts_.store.replica(group_);
+      return head && table != nullptr && table->head().modulus() == head->modulus();
+    };
+    for (const Instant until = now() + cut_wait_limit; awaits_cut() && now() < until;) co_await sleep_for(cut_poll);
+  }
+  split_waits_ = false;
 }
 
 /// Objects that get no calls must stop with their application too.

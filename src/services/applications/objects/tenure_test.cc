@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "engine/runtime/sim/sim_network.h"
+#include "front/groups/test_splits.h"
 #include "front/service/test_service_member.h"
 #include "services/applications/defects.h"
 #include "services/applications/effects.h"
@@ -151,6 +152,23 @@ class ObjectTenure : public testing::Test {
     return (later.at(0) - times_at(holder_).back()) * 1us;
   }
 
+  /// Keys of the first group, which splits first: those that stay and those that move, in turn.
+  static std::vector<Bytes> splitting_keys(size_t count) {
+    std::vector<Bytes> keys;
+    for (int i = 0; keys.size() < count; ++i)
+      if (Bytes key = std::to_string(i); group_set::group_of(key, 48) == keys.size() % 2 * 24) keys.push_back(key);
+    return keys;
+  }
+  Outcome<Term> work(const Bytes& key, int64_t steps) {
+    const Term arguments = Term::list({Term::binary(key), Term::integer(steps)});
+    return begin(other_, at(other_).node->servers().call("app", "work", arguments, Instant::never()));
+  }
+  void split() {
+    ASSERT_TRUE(await(begin(0, group_set::begin_split(at(0), "objects", Store::root_groups, Store::root_groups))));
+    const auto has_split = [&](size_t node) { return at(node).store->count() > Store::root_groups; };
+    ASSERT_TRUE(simulation_.run_until([&] { return has_split(0) && has_split(1) && has_split(2); }, 30s));
+  }
+
   sim::Simulation simulation_{1};
   size_t holder_ = 0, other_ = 0;
 };
@@ -176,6 +194,47 @@ TEST_F(ObjectTenure, AHandOverFailsNoCallAndWaitsForNoLease) {
   const std::vector<int64_t> later = times_at(other_).empty() ? times_at((holder_ + 2) % 3) : times_at(other_);
   ASSERT_EQ(later.size(), 25u);
   EXPECT_LT((later.front() - times_at(holder_).back()) * 1us, lease_time / 2);
+}
+
+TEST_F(ObjectTenure, ASplitFailsNoCallAndMovesStateAndTimers) {
+  start();
+  const std::vector<Bytes> keys = splitting_keys(2);
+  for (const Bytes& key : keys) ASSERT_TRUE(await(set_timers(key, 3, 20s, 0s)));
+  std::vector<Outcome<Term>> calls;
+  for (size_t i = 0; i < 20; ++i) calls.push_back(work(keys[i % 2], 25));
+  split();
+  EXPECT_FALSE(calls.back()->has_value()) << "the split has waited for all calls";
+  for (size_t i = 0; i < calls.size(); ++i) EXPECT_EQ(await(calls[i]).value_or(Term()).number(), i / 2 + 1) << i;
+  simulation_.run_for(20s);
+  for (const Bytes& key : keys) EXPECT_EQ(fired(key), 3) << key;
+  EXPECT_EQ(at(0).store->group_of(keys[1]), Store::root_groups);
+  const proto::Usage usage = await(begin(0, at(0).store->usage(7, Instant::never()))).value();
+  EXPECT_EQ(usage.objects(), 2U);
+  EXPECT_EQ(usage.timers(), 0U);
+}
+
+TEST_F(ObjectTenure, ABackupThatMeetsASplitHasEachObjectOnce) {
+  start();
+  const std::vector<Bytes> keys = splitting_keys(2500);
+  std::vector<proto::Object> objects(keys.size());
+  for (size_t i = 0; i < keys.size(); ++i) {
+    objects[i].set_key(keys[i]);
+    objects[i].add_values()->set_encoded("x");
+  }
+  ASSERT_TRUE(await(begin(0, at(0).store->restore(7, "app", objects, Instant::never()))));
+  std::multiset<Bytes> visited;
+  const auto visitor = [&](const proto::Object& object) -> Task<Status> {
+    while (at(0).store->count() == Store::root_groups) co_await sleep_for(1ms);
+    visited.insert(object.key());
+    co_return Status();
+  };
+  const auto backup = begin(0, at(0).store->visit(7, visitor));
+  simulation_.run_for(1s);
+  split();
+  ASSERT_TRUE(await(backup));
+  EXPECT_EQ(visited, std::multiset(keys.begin(), keys.end()));
+  simulation_.run_for(5s);
+  EXPECT_EQ(await(begin(0, at(0).store->usage(7, Instant::never()))).value().objects(), keys.size());
 }
 
 TEST_F(ObjectTenure, AnObjectWithManyDueTimersDelaysNoOther) {

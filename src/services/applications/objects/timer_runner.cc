@@ -36,7 +36,7 @@ Task<void> TimerRunner::run() {
   while (true) {
     const Instant began = now();
     Instant next = Instant::never();
-    for (uint32_t group = 0; group < Store::groups; ++group) {
+    for (uint32_t group = 0; group < store_.count(); ++group) {
       Table* table = store_.replica(group);
       if (table == nullptr) continue;
       for (const auto& [id, application] : table->applications())

@@ -57,8 +57,11 @@ class ApplicationService final : public Service, public UserPrograms {
   }
   Task<Result<Holdings>> holdings(Instant deadline) override {
     CO_TRY(const RecordList listed, co_await registry_.ask(query::List{}, deadline));
-    co_return Holdings{.counts = {{"applications", listed.records.size()}}};
+    Holdings held{.counts = {{"applications", listed.records.size()}}};
+    if (objects_.count() > objects::Store::root_groups) held.counts.push_back({"groups", objects_.count()});
+    co_return held;
   }
+  Task<Result<std::vector<Problem>>> problems() override { co_return co_await objects_.problems(); }
   Task<std::vector<std::string>> failing(Instant deadline) override {
     std::vector<std::string> found;
     const auto listed = co_await registry_.ask(query::List{}, deadline);
@@ -100,7 +103,8 @@ class ApplicationService final : public Service, public UserPrograms {
   }
 
   const ServiceContext context_;
-  objects::Store objects_{context_.member};
+  objects::Store objects_{context_.member,
+                          static_cast<uint32_t>(context_.settings.number(object_groups_setting).value_or(0))};
   RegistryGroup registry_{context_.member, std::bind_front(&objects::Store::drop, &objects_)};
   RegistryBackup backup_{context_.member, registry_, objects_};
   PortMapper mapper_{context_.executor, context_.plain_clients, context_.random, context_.log};
@@ -126,7 +130,7 @@ ServiceDescriptor describe_applications() {
                      .plain = true,
                      .secret = &erlang_cookie,
                      .place_on_core = 6}},
-          .settings = {&erlang_cookie, &application_hosts},
+          .settings = {&erlang_cookie, &application_hosts, &object_groups_setting},
           .resources = {resources},
           .data_folder = "applications",
           .backup = {.item = "application"},
