@@ -36,6 +36,10 @@ inline constexpr FeatureLevel key_formats_feature_level = 19;
 inline constexpr FeatureLevel parquet_feature_level = 19;
 /// Request.summarize.
 inline constexpr FeatureLevel spread_feature_level = 19;
+/// Columns of the type time, and plans for which uses_everyday_sql() holds.
+inline constexpr FeatureLevel everyday_sql_feature_level = 19;
+/// Request.scan.
+inline constexpr FeatureLevel pieces_feature_level = 19;
 
 /// Used by one core. The member must outlive it.
 class CatalogSection final : public MetadataSection {

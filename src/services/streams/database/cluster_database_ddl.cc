@@ -88,6 +88,11 @@ bool needs_analytics(const proto::Definition& definition) {
   return plan && uses_analytics(*plan);
 }
 
+bool needs_everyday_sql(const Relation& relation) {
+  const auto is_of_time = [](const Column& column) { return element_of(column.type) == Type::time; };
+  return std::ranges::any_of(relation.columns, is_of_time) || (relation.plan && uses_everyday_sql(*relation.plan));
+}
+
 bool needs_key_formats(const proto::Definition& definition) {
   const proto::Source& source = definition.source();
   return source.format() == proto::Source::PROTOBUF || source.has_key_format() || has_sink_formats(definition.sink());
@@ -354,6 +359,8 @@ Task<PlannedChange> ClusterDatabase::prepare_create(const Requester& requester, 
     CO_TRY_STATUS(co_await flows_.context.member.wait_for_level(time_feature_level));
   if (create.relation.plan && !lookup_inputs_of(*create.relation.plan).empty())
     CO_TRY_STATUS(co_await flows_.context.member.wait_for_level(lookups_feature_level));
+  if (needs_everyday_sql(create.relation))
+    CO_TRY_STATUS(co_await flows_.context.member.wait_for_level(everyday_sql_feature_level));
   if (definition.sink().skips_filling())
     CO_TRY_STATUS(co_await flows_.context.member.wait_for_level(replaced_views_feature_level));
   if (definition.source().reads_formats())
@@ -563,6 +570,8 @@ Task<SqlStatus> ClusterDatabase::alter(const Requester& requester, statement::Al
   CO_TRY_STATUS(check(requester, Permission::alter, *alter.relation));
   if (alter.altered.name != alter.relation->name) CO_TRY_STATUS(check_may_create(requester, alter.altered.name));
   if (!alter.is_move) CO_TRY_STATUS(co_await flows_.context.member.wait_for_level(drafts_feature_level));
+  if (needs_everyday_sql(alter.altered))
+    CO_TRY_STATUS(co_await flows_.context.member.wait_for_level(everyday_sql_feature_level));
   if (alter.relation->kind == Relation::Kind::source && alter.altered.columns.size() > alter.relation->columns.size())
     CO_TRY_STATUS(co_await complete_added_columns(flows_.context, alter, user_of(requester)));
   const auto plan = [&](const Schema& schema) { return finished(plan_alter(schema, alter)); };

@@ -114,6 +114,7 @@ bool is_of_type(const Value& value, Type type) {
     case Type::date:
       return is_integer_of<int32_t>(value);
     case Type::int8:
+    case Type::time:
     case Type::timestamp:
     case Type::timestamptz:
       return std::holds_alternative<int64_t>(value);

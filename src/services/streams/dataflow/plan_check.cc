@@ -40,7 +40,7 @@ bool is_valid_constant(const Value& value, Type type) {
   }
   if (type == Type::numeric) return std::get<Numeric>(value).checked() == std::get<Numeric>(value);
   if (type == Type::jsonb) return parse_text(type, std::get<std::string>(value)) == value;
-  if (type == Type::date || type == Type::timestamp || type == Type::timestamptz) {
+  if (type == Type::time || type == Type::date || type == Type::timestamp || type == Type::timestamptz) {
     std::string text;
     append_text(type, value, text);
     return parse_text(type, text) == value;

@@ -24,8 +24,28 @@ bool is_analytic(const Operator& checked) {
   return std::holds_alternative<op::Expand>(checked.does) || keeps_partitions(checked);
 }
 
+bool is_time_of_day(Type type) { return element_of(type) == Type::time; }
+
+bool have_everyday_sql(const std::vector<Expression>& expressions) {
+  return std::ranges::any_of(expressions, [](const Expression& expression) {
+    const bool is_new_call = expression.function != nullptr && expression.function->needs_level_19;
+    return is_new_call || is_time_of_day(expression.type) || have_everyday_sql(expression.arguments);
+  });
+}
+
+bool is_of_everyday_sql(const Operator& checked) {
+  if (std::ranges::any_of(checked.types, is_time_of_day)) return true;
+  if (const auto* map = std::get_if<op::Map>(&checked.does))
+    return have_everyday_sql(map->conditions) || have_everyday_sql(map->outputs);
+  if (const auto* join = std::get_if<op::Join>(&checked.does)) return have_everyday_sql(join->conditions);
+  if (const auto* timed = std::get_if<op::Timed>(&checked.does)) return have_everyday_sql(timed->conditions);
+  const auto* expand = std::get_if<op::Expand>(&checked.does);
+  return expand != nullptr && have_everyday_sql(expand->arrays);
+}
+
 }  // namespace
 
 bool uses_analytics(const Plan& plan) { return std::ranges::any_of(plan.operators, is_analytic); }
+bool uses_everyday_sql(const Plan& plan) { return std::ranges::any_of(plan.operators, is_of_everyday_sql); }
 
 }  // namespace asterism::streams

@@ -54,10 +54,16 @@ struct Function {
   bool is_strict = true;  // a null argument yields null, and the body is not called
   bool may_fail = true;
   Body body = nullptr;
+  bool needs_level_19 = false;  // earlier releases lack it
 
   /// What stored plans name it by: "+(int4,int4)int4".
   std::string signature() const;
 };
+
+/// The registry has these as functions of the count of the pairs, and of the sums of x, y, x², y² and xy.
+inline constexpr std::string_view pair_statistics[] = {"corr",      "covar_pop",      "covar_samp", "regr_avgx",
+                                                       "regr_avgy", "regr_intercept", "regr_r2",    "regr_slope",
+                                                       "regr_sxx",  "regr_sxy",       "regr_syy"};
 
 /// Null if there is none.
 const Function* function_with(std::string_view signature);

@@ -35,7 +35,19 @@ Registry::Registry() {
   add_json(*this);
   add_sets(*this);
   add_catalog_texts(*this);
+  add_time_of_day(*this);
   add_arrays(*this);
+
+  const size_t older_count = functions_.size();
+  add_further_mathematics(*this);
+  add_statistics(*this);
+  add_further_strings(*this);
+  add_regular_searches(*this);
+  add_number_to_char(*this);
+  add_interval_to_char(*this);
+  add_overlaps(*this);
+  add_json_edits(*this);
+  for (size_t i = older_count; i < functions_.size(); ++i) functions_[i].needs_level_19 = true;
 }
 
 const Registry& Registry::get() {

@@ -14,9 +14,10 @@ namespace asterism::streams {
 inline constexpr std::array integer_types{Type::int2, Type::int4, Type::int8};
 inline constexpr std::array float_types{Type::float4, Type::float8};
 /// All but unknown.
-inline constexpr std::array known_types{Type::boolean,     Type::int2,     Type::int4,  Type::int8,  Type::float4,
-                                        Type::float8,      Type::numeric,  Type::text,  Type::date,  Type::timestamp,
-                                        Type::timestamptz, Type::interval, Type::jsonb, Type::bytea, Type::uuid};
+inline constexpr std::array known_types{Type::boolean, Type::int2,      Type::int4,        Type::int8,
+                                        Type::float4,  Type::float8,    Type::numeric,     Type::text,
+                                        Type::date,    Type::timestamp, Type::timestamptz, Type::interval,
+                                        Type::jsonb,   Type::bytea,     Type::uuid,        Type::time};
 
 /// A function whose last parameter repeats. It has an instance for each number of arguments, created at its first use.
 class Variadic {
@@ -83,6 +84,9 @@ inline const Zone* zone_for(Type type, Arguments in) {
   return element_of(type) == Type::timestamptz ? in.zone() : nullptr;
 }
 
+/// From the hour, the minute and the seconds at `first`. Errors: datetime_field_overflow.
+SqlResult<int64_t> time_of_arguments(Arguments in, size_t first);
+
 /// Whether to_char has all of PostgreSQL's patterns that are in the format.
 bool has_only_known_patterns(std::string_view format);
 
@@ -103,6 +107,16 @@ void add_to_timestamp(Registry& registry);
 void add_json(Registry& registry);
 void add_sets(Registry& registry);
 void add_catalog_texts(Registry& registry);
+void add_time_of_day(Registry& registry);
+void add_further_mathematics(Registry& registry);
+void add_statistics(Registry& registry);
+void add_further_strings(Registry& registry);
+void add_number_to_char(Registry& registry);
+void add_json_edits(Registry& registry);
+/// These are beside their older relatives.
+void add_regular_searches(Registry& registry);
+void add_interval_to_char(Registry& registry);
+void add_overlaps(Registry& registry);
 /// It derives the casts of arrays from those that the registry has.
 void add_arrays(Registry& registry);
 

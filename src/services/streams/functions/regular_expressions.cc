@@ -184,9 +184,9 @@ SqlResult<Value> replace_matches(const Function&, Arguments in) {
   return checked_text(std::move(result));
 }
 
-/// For a function whose third argument, if it has one, is flags other than "g".
-SqlResult<const RE2*> program_without_global(const Function& self, Arguments in) {
-  TRY(const PatternFlags flags, parse_flags(in.size() > 2 ? in.text(2) : ""));
+/// For a function whose argument at that place, if it has one, is flags other than "g".
+SqlResult<const RE2*> program_without_global(const Function& self, Arguments in, size_t flags_place = 2) {
+  TRY(const PatternFlags flags, parse_flags(in.size() > flags_place ? in.text(flags_place) : ""));
   if (flags.is_global)
     return sql_error(sqlstate::invalid_parameter_value, "{}() does not support the \"global\" option", self.name);
   return program_for(in, flags);
@@ -237,6 +237,61 @@ SqlResult<Value> split_at_matches(const Function& self, Arguments in) {
   return parts.finish();
 }
 
+/// The argument, or `least` if it is left out.
+SqlResult<int64_t> search_number(Arguments in, size_t place, std::string_view name, int64_t least) {
+  const int64_t number = place < in.size() ? in.integer(place) : least;
+  if (number >= least) return number;
+  return sql_error(sqlstate::invalid_parameter_value, "invalid value for parameter \"{}\": {}", name, number);
+}
+
+/// Searches from the character that the third argument numbers, up to the match with the number `wanted`. Returns how
+/// many it has found, and leaves the groups of the last one.
+SqlResult<int64_t> count_matches(const Function& self, Arguments in, size_t flags_place, int64_t wanted,
+                                 Groups& groups) {
+  TRY(const int64_t first, search_number(in, 2, "start", 1));
+  TRY(const RE2* program, program_without_global(self, in, flags_place));
+  const std::string_view text = in.text(0);
+  if (std::cmp_greater(first - 1, count_characters(text))) return 0;
+  const int group_count = std::min(program->NumberOfCapturingGroups() + 1, groups_max);
+  int64_t count = 0;
+  uint64_t steps = 0;
+  for (size_t start = first_characters(text, first - 1).size();
+       count < wanted && start <= text.size() && search_from(*program, text, start, groups, group_count); ++count) {
+    steps += text.size() - start;
+    if (steps > search_steps_max) return too_many_search_steps();
+    TRY_STATUS(charge_work(row_work));
+    start = groups[0].data() - text.data() + std::max<size_t>(groups[0].size(), 1);
+    while (start < text.size() && is_continuation(text[start])) ++start;
+  }
+  // Without groups, the first one stands for the whole match.
+  if (group_count == 1) groups[1] = groups[0];
+  return count;
+}
+
+SqlResult<Value> regexp_count(const Function& self, Arguments in) {
+  Groups groups;
+  return count_matches(self, in, 3, INT64_MAX, groups);
+}
+
+/// regexp_substr(text, pattern, start, n, flags, group) and regexp_instr(text, pattern, start, n, end, flags, group).
+SqlResult<Value> nth_match(const Function& self, Arguments in) {
+  const bool yields_text = self.result == Type::text;
+  const size_t flags_place = yields_text ? 4 : 5;
+  TRY(const int64_t wanted, search_number(in, 3, "n", 1));
+  TRY(const int64_t wants_end, yields_text ? 0 : search_number(in, 4, "endoption", 0));
+  TRY(const int64_t number, search_number(in, flags_place + 1, "subexpr", 0));
+  if (wants_end > 1) return sql_error(sqlstate::invalid_parameter_value, "parameter \"endoption\" must be 0 or 1");
+  if (number >= groups_max)
+    return sql_error(sqlstate::feature_not_supported, "{}() takes the first nine groups", self.name);
+  Groups groups;
+  TRY(const int64_t count, count_matches(self, in, flags_place, wanted, groups));
+  const re2::StringPiece group = groups[number];
+  if (count < wanted || group.data() == nullptr) return yields_text ? Value{} : Value(int64_t{0});
+  if (yields_text) return parse_text(Type::text, {group.data(), group.size()});
+  const size_t place = group.data() - in.text(0).data() + wants_end * group.size();
+  return static_cast<int64_t>(count_characters(in.text(0).substr(0, place)) + 1);
+}
+
 }  // namespace
 
 void add_regular_expressions(Registry& registry) {
@@ -252,6 +307,17 @@ void add_regular_expressions(Registry& registry) {
     registry.add(name, {text, text}, array_of(text), body);
     registry.add(name, {text, text, text}, array_of(text), body);
   }
+}
+
+void add_regular_searches(Registry& registry) {
+  using enum Type;
+  const auto add_all_lengths = [&](std::string_view name, std::vector<Type> parameters, Type result,
+                                   Function::Body body) {
+    for (; parameters.size() >= 2; parameters.pop_back()) registry.add(name, parameters, result, body);
+  };
+  add_all_lengths("regexp_count", {text, text, int4, text}, int4, regexp_count);
+  add_all_lengths("regexp_substr", {text, text, int4, int4, text, int4}, text, nth_match);
+  add_all_lengths("regexp_instr", {text, text, int4, int4, int4, text, int4}, int4, nth_match);
 }
 
 }  // namespace asterism::streams

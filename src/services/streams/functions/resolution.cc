@@ -14,7 +14,7 @@ enum class Category : uint8_t { boolean, number, string, point_in_time, time_spa
 
 Category category_of(Type type) {
   if (is_integer(type) || is_float(type) || type == Type::numeric) return Category::number;
-  if (is_timestamp(type) || type == Type::date) return Category::point_in_time;
+  if (is_timestamp(type) || type == Type::date || type == Type::time) return Category::point_in_time;
   if (is_array(type)) return Category::array;
   if (type == Type::boolean) return Category::boolean;
   if (type == Type::text) return Category::string;

@@ -207,15 +207,8 @@ SqlResult<Value> make_date(const Function&, Arguments in) { return date_of_argum
 
 SqlResult<Value> make_timestamp(const Function& self, Arguments in) {
   TRY(const int64_t date, date_of_arguments(in));
-  const int64_t hour = in.integer(3);
-  const int64_t minute = in.integer(4);
-  const double seconds = in.real(5);
-  const double clock = static_cast<double>(hour * 60 + minute) * microseconds_per_minute + std::rint(seconds * 1e6);
-  const bool are_fields_valid = hour >= 0 && minute >= 0 && minute < 60 && seconds >= 0 && seconds <= 60;
-  if (!are_fields_valid || clock > microseconds_per_day)
-    return sql_error(sqlstate::datetime_field_overflow, "time field value out of range: {}:{:02}:{:02g}", hour, minute,
-                     seconds);
-  TRY(const int64_t local, checked_timestamp(Int128{date} * microseconds_per_day + static_cast<int64_t>(clock)));
+  TRY(const int64_t clock, time_of_arguments(in, 3));
+  TRY(const int64_t local, checked_timestamp(Int128{date} * microseconds_per_day + clock));
   if (in.size() == 6) return instant_in(zone_for(self.result, in), local);
   // Unlike in AT TIME ZONE, a bare offset counts to the east.
   const std::string_view name = in.text(6);

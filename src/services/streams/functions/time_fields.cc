@@ -116,6 +116,9 @@ SqlResult<Value> extract_field(const Function& self, Arguments in) {
   std::optional<Numeric> field;
   if (type == Type::interval) {
     field = interval_field(unit, in.interval(1));
+  } else if (type == Type::time) {
+    if (unit <= TimeUnit::hour || unit == TimeUnit::epoch)
+      field = interval_field(unit, {.microseconds = in.integer(1)});
   } else {
     const int64_t time = in.integer(1);
     if (type == Type::date ? is_infinite_date(time) : is_infinite_timestamp(time))
@@ -187,7 +190,7 @@ SqlResult<Value> bin_timestamp(const Function&, Arguments in) {
 
 void add_time_fields(Registry& registry) {
   using enum Type;
-  for (const Type type : {date, timestamp, timestamptz, interval}) {
+  for (const Type type : {date, time, timestamp, timestamptz, interval}) {
     registry.add("extract", {text, type}, numeric, extract_field);
     registry.add("date_part", {text, type}, float8, extract_field);
   }

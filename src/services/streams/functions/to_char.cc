@@ -1,4 +1,5 @@
-// to_char of timestamps.
+// to_char of timestamps and intervals.
+#include "engine/base/contains.h"
 #include "services/streams/functions/characters.h"
 #include "services/streams/functions/registry.h"
 #include "services/streams/types/calendar.h"
@@ -205,6 +206,36 @@ SqlResult<Value> format_timestamp(const Function& self, Arguments in) {
   return formatted_time(zone.local_of(time), zone_words(zone, time), in.text(1), is_strict);
 }
 
+SqlResult<Value> format_interval(const Function&, Arguments in) {
+  const Interval& span = in.interval(0);
+  if (in.text(1).empty()) return Value{};
+  if (span.months < 0 || span.days < 0 || span.microseconds < 0)
+    return sql_error(sqlstate::feature_not_supported, "to_char does not support negative intervals");
+  const int64_t clock = time_of_day(span.microseconds);
+  std::vector<NumberPattern> numbers{{"HH24", span.microseconds / microseconds_per_hour, 2},
+                                     {"YYYY", span.months / 12, 4},
+                                     {"MM", span.months % 12, 2},
+                                     {"DD", span.days, 2}};
+  for (const NumberPattern& pattern : number_patterns(clock))
+    if (contains(std::array<std::string_view, 6>{"HH12", "HH", "MI", "SS", "MS", "US"}, pattern.name))
+      numbers.push_back(pattern);
+  const std::string_view half = clock < 12 * microseconds_per_hour ? "AM" : "PM";
+  const std::array<WordPattern, 2> words{{{"AM", half}, {"PM", half}}};
+  std::string result;
+  for (Scanner format(in.text(1)); !format.at_end() && result.size() <= value_bytes_max;) {
+    const bool is_padded = !take_pattern(format, "FM");
+    const bool begins_longer = is_at_any(format, {"DDD", "SSSS"});
+    if (!begins_longer &&
+        (copy_word(format, words, is_padded, result) || copy_number(format, numbers, is_padded, result)))
+      continue;
+    if (is_ascii_letter(format.peek()))
+      return sql_error(sqlstate::feature_not_supported, "to_char of an interval does not support the pattern at \"{}\"",
+                       excerpt_of(format.rest()));
+    copy_literal(format, result);
+  }
+  return checked_text(std::move(result));
+}
+
 }  // namespace
 
 bool has_only_known_patterns(std::string_view format) { return formatted_time(0, {}, format, true).has_value(); }
@@ -212,6 +243,10 @@ bool has_only_known_patterns(std::string_view format) { return formatted_time(0,
 void add_to_char(Registry& registry) {
   for (const Type type : {Type::timestamp, Type::timestamptz})
     registry.add("to_char", {type, Type::text}, Type::text, format_timestamp);
+}
+
+void add_interval_to_char(Registry& registry) {
+  registry.add("to_char", {Type::interval, Type::text}, Type::text, format_interval);
 }
 
 }  // namespace asterism::streams

@@ -286,7 +286,7 @@ NumberFacts number_facts_of(const Column& column) {
 
 Value time_precision_of(const Column& column) {
   if (column.type == Type::date) return number(0);
-  if (!is_timestamp(column.type) && column.type != Type::interval) return {};
+  if (!is_timestamp(column.type) && column.type != Type::time && column.type != Type::interval) return {};
   return int64_t{column.limit ? column.limit->length : 6};
 }
 

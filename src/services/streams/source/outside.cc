@@ -46,7 +46,7 @@ Task<Result<Feeds*>> usable_feeds(const ServiceContext& context, proto::Outside:
 
 /// An array is a text unless its column is declared, because it may have several dimensions.
 Type type_in_sql(const FeedShape::Column& column) {
-  const Type type = type_named(column.type).value_or(Type::text);
+  const Type type = type_of_outside_name(column.type).value_or(Type::text);
   return is_array(type) ? Type::text : type;
 }
 

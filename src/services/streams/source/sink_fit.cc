@@ -46,7 +46,7 @@ std::optional<TypeLimit> rounding_of(Type type, int32_t modifier) {
 /// None if the column's equality is unknown here.
 std::optional<proto::KeyForm> database_key_form(Type ours, const FeedShape::Column& theirs) {
   if (theirs.type == "citext") return key_form(proto::KeyForm::LOWER_CASE, Type::text);
-  const std::optional<Type> type = type_named(theirs.type);
+  const std::optional<Type> type = type_of_outside_name(theirs.type);
   if (type && element_of(*type) != Type::text) {
     const std::optional<TypeLimit> limit = rounding_of(element_of(*type), theirs.modifier);
     if (is_kept_apart(ours, *type) && (!limit || is_integer(ours))) return proto::KeyForm();
@@ -79,7 +79,7 @@ void fit_key(const Relation& view, const proto::Sink& sink, const FeedShape& tab
                                        ours.name, theirs->type));
       fit.obstacle->hint = "Give the table a key of another type, such as text.";
     }
-    const bool is_parsed_there = !type_named(theirs->type) && !theirs->is_string;
+    const bool is_parsed_there = !type_of_outside_name(theirs->type) && !theirs->is_string;
     if (is_parsed_there && origin_type(view, place) != theirs->type)
       fit.doubt = fmt::format(
           "the key {} must be spelled as PostgreSQL prints the type {}, or rows may be deleted that "
@@ -123,7 +123,7 @@ void fit_padding(const Relation& view, const FeedShape& table, SinkFit& fit) {
 /// Whether PostgreSQL may round or cut a value without an error.
 bool may_change(const Column& ours, std::string_view origin, const FeedShape::Column& theirs) {
   if (theirs.type == "name" || theirs.type == "char") return origin != theirs.type;
-  const std::optional<Type> type = type_named(theirs.type);
+  const std::optional<Type> type = type_of_outside_name(theirs.type);
   if (!type) return false;
   if (origin == "json") return ours.type == Type::jsonb && *type == Type::text;
   if (*type == Type::float8) return ours.type == Type::int8 || ours.type == Type::numeric;

@@ -6,6 +6,12 @@
 
 namespace asterism::streams {
 
+/// For FeedShape::Column::type. Another service's `time` has none: tables and sinks of earlier releases take it as
+/// text.
+inline std::optional<Type> type_of_outside_name(std::string_view name) {
+  return name == "time" || name == "_time" ? std::nullopt : type_named(name);
+}
+
 struct SinkFit {
   /// As in proto::Sink.
   std::vector<proto::KeyForm> key_forms{};

@@ -20,6 +20,7 @@ std::optional<Expression> fact_named(const Context& context, std::string_view na
   if (name == "now" || name == "current_timestamp" || name == "transaction_timestamp" || name == "statement_timestamp")
     return constant(Type::timestamptz, now);
   if (name == "localtimestamp") return constant(Type::timestamp, session.zone().local_of(now));
+  if (name == "localtime") return constant(Type::time, time_of_day(session.zone().local_of(now)));
   if (name == "current_date") return constant(Type::date, date_of_timestamp(session.zone().local_of(now)));
   if (name == "current_user" || name == "current_role" || name == "session_user" || name == "user")
     return text_constant(session.user);
@@ -84,7 +85,7 @@ SqlStatus refuse_in_view(const Context& context, std::string_view name) {
 SqlResult<Expression> bind_value_function(Context& context, const Node& node) {
   const std::string name = output_name({.context = context}, node);
   std::optional<Expression> fact = fact_named(context, name);
-  if (!fact) return unsupported(node, name, "There is no type time.");
+  if (!fact) return unsupported(node, name, "There is no type time with time zone. Use localtime.");
   if (context.is_for_view() && is_time(fact->type))
     fact = running_time(fact->type, context.session.zone_name());
   else

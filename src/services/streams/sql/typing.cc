@@ -50,7 +50,8 @@ SqlResult<Expression> call_with_casts(Context& context, const Function& function
 
 SqlResult<TypeLimit> limit_of(Type type, std::string_view name, const std::vector<Node>& modifiers) {
   constexpr int32_t text_length_max = 10'485'760, digits_max = 1000, fraction_digits_max = 6;
-  const bool takes_length = name == "varchar" || name == "bpchar" || is_timestamp(type);
+  const bool has_seconds = is_timestamp(type) || type == Type::time;
+  const bool takes_length = name == "varchar" || name == "bpchar" || has_seconds;
   const size_t count_max = type == Type::numeric ? 2 : takes_length ? 1 : 0;
   if (count_max == 0) return sql_error(sqlstate::syntax_error, "type modifier is not allowed for type \"{}\"", name);
   const auto is_integer_constant = [](const Node& modifier) { return static_cast<bool>(modifier["ival"]); };
@@ -59,23 +60,23 @@ SqlResult<TypeLimit> limit_of(Type type, std::string_view name, const std::vecto
 
   TypeLimit limit{.length = static_cast<int32_t>(modifiers[0].integer_constant())};
   if (modifiers.size() == 2) limit.scale = static_cast<int32_t>(modifiers[1].integer_constant());
-  const int32_t least = is_timestamp(type) ? 0 : 1;
+  const int32_t least = has_seconds ? 0 : 1;
   const int32_t most = type == Type::numeric ? digits_max : text_length_max;
   if (limit.length < least || limit.length > most)
     return sql_error(sqlstate::invalid_parameter_value, "{} for type {} must be between {} and {}",
                      type == Type::text ? "length" : "precision", name, least, most);
   if (limit.scale < -digits_max || limit.scale > digits_max)
     return sql_error(sqlstate::invalid_parameter_value, "NUMERIC scale {} must be between -1000 and 1000", limit.scale);
-  if (is_timestamp(type)) limit.length = std::min(limit.length, fraction_digits_max);
+  if (has_seconds) limit.length = std::min(limit.length, fraction_digits_max);
   return limit;
 }
 
 /// Without its array bounds.
 SqlResult<LimitedType> element_type_of(const Node& name) {
   static constexpr std::string_view serial[] = {"serial", "bigserial", "smallserial", "serial2", "serial4", "serial8"};
-  static constexpr std::string_view absent[] = {"time",         "timetz", "regclass", "regtype", "regproc",
-                                                "regnamespace", "inet",   "cidr",     "money",   "bit",
-                                                "varbit",       "xml",    "macaddr",  "point",   "tsvector"};
+  static constexpr std::string_view absent[] = {"timetz", "regclass", "regtype", "regproc", "regnamespace",
+                                                "inet",   "cidr",     "money",   "bit",     "varbit",
+                                                "xml",    "macaddr",  "point",   "tsvector"};
   TRY_STATUS(name.expect_only({"names", "typmods", "typemod", "arrayBounds"}));
   const std::vector<Node> parts = name["names"].items();
   const std::string_view last = parts.back().text();

@@ -63,6 +63,8 @@ SqlResult<int64_t> parse_binary_integer(Type type, BytesView bytes) {
   for (const char byte : bytes) value = value << 8 | static_cast<uint8_t>(byte);
   if (type == Type::date && !is_valid_date(value) && !is_infinite_date(value)) return out_of_range(type);
   if (is_timestamp(type) && !is_valid_timestamp(value) && !is_infinite_timestamp(value)) return out_of_range(type);
+  if (type == Type::time && !is_valid_time(value))
+    return sql_error(sqlstate::datetime_field_overflow, "time out of range");
   return value;
 }
 
@@ -112,6 +114,7 @@ void append_binary(Type type, const Value& value, Bytes& out) {
     case Type::date:
       return writer.u32_be(std::get<int64_t>(value));
     case Type::int8:
+    case Type::time:
     case Type::timestamp:
     case Type::timestamptz:
       return writer.u64_be(std::get<int64_t>(value));

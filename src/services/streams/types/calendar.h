@@ -26,6 +26,8 @@ constexpr bool is_valid_date(int64_t date) { return date >= first_date && date <
 constexpr bool is_valid_timestamp(Int128 time) {
   return time >= Int128{first_date} * microseconds_per_day && time < Int128{106'751'983} * microseconds_per_day;
 }
+/// Of the type time, which includes 24:00.
+constexpr bool is_valid_time(int64_t time) { return time >= 0 && time <= microseconds_per_day; }
 /// Errors: datetime_field_overflow.
 SqlResult<int64_t> checked_timestamp(Int128 time);
 

@@ -24,6 +24,7 @@ std::string with_modifier(const DescribedType& type, int32_t modifier) {
     const int32_t sign = (modifier_scale_mask + 1) / 2, scale = ((size & modifier_scale_mask) ^ sign) - sign;
     return fmt::format("numeric({},{})", size >> 16, scale);
   }
+  if (type.type == Type::time) return fmt::format("time({}) without time zone", modifier);
   if (!is_timestamp(type.type)) return std::string(type.printed_name);
   return fmt::format("timestamp({}) {} time zone", modifier, type.type == Type::timestamp ? "without" : "with");
 }
@@ -39,7 +40,7 @@ std::span<const DescribedType> described_types() {
         {"name", 'S', "name", Type::text, 19, 1003},
         {"oid", 'N', "oid", Type::int8, oid_oid, oid_array_oid},
         {"varchar", 'S', "character varying", Type::text, varchar_oid, varchar_array_oid}};
-    constexpr std::string_view categories = "XBNNNNNNSDDDTUUU";
+    constexpr std::string_view categories = "XBNNNNNNSDDDTUUUD";
     static_assert(categories.size() == type_count);
     for (size_t number = 1; number < type_count; ++number) {
       const auto type = static_cast<Type>(number);

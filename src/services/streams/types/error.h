@@ -107,6 +107,7 @@ inline constexpr Code duplicate_table = "42P07";
 inline constexpr Code invalid_column_reference = "42P10";
 inline constexpr Code invalid_table_definition = "42P16";
 inline constexpr Code indeterminate_datatype = "42P18";
+inline constexpr Code invalid_recursion = "42P19";
 inline constexpr Code windowing_error = "42P20";
 inline constexpr Code disk_full = "53100";
 inline constexpr Code out_of_memory = "53200";

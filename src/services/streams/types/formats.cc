@@ -93,6 +93,8 @@ SqlResult<Value> parse_text_in(const Zone* zone, Type type, std::string_view tex
     case Type::timestamp:
     case Type::timestamptz:
       return parse_timestamp(type, text, zone);
+    case Type::time:
+      return parse_time(text);
     case Type::interval:
       return parse_interval(text);
     case Type::jsonb:
@@ -128,6 +130,8 @@ void append_text_in(const Zone* zone, Type type, const Value& value, std::string
     case Type::timestamp:
     case Type::timestamptz:
       return append_timestamp(type, std::get<int64_t>(value), TimeStyle::sql, zone, out);
+    case Type::time:
+      return append_clock(std::get<int64_t>(value), out);
     case Type::interval:
       return append_interval(std::get<Interval>(value), out);
     case Type::bytea:
@@ -174,6 +178,7 @@ SqlResult<Value> fit(Type type, TypeLimit limit, bool is_explicit, Value value) 
   if (type == Type::numeric) return fit_numeric(limit, std::get<Numeric>(value));
   if (is_timestamp(type) && !is_infinite_timestamp(std::get<int64_t>(value)))
     return checked_timestamp(rounded_microseconds(std::get<int64_t>(value), limit.length));
+  if (type == Type::time) return static_cast<int64_t>(rounded_microseconds(std::get<int64_t>(value), limit.length));
   if (const auto* span = std::get_if<Interval>(&value))
     return checked_interval(span->months, span->days, rounded_microseconds(span->microseconds, limit.length));
   return value;

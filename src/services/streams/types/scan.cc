@@ -80,7 +80,7 @@ std::string excerpt_of(std::string_view input) {
 }
 
 std::unexpected<SqlError> invalid_input(Type type, std::string_view input) {
-  const bool is_time = is_timestamp(type) || type == Type::date || type == Type::interval;
+  const bool is_time = is_timestamp(type) || type == Type::date || type == Type::time || type == Type::interval;
   return sql_error(is_time ? sqlstate::invalid_datetime_format : sqlstate::invalid_text_representation,
                    "invalid input syntax for type {}: \"{}\"", type == Type::timestamp ? "timestamp" : name_of(type),
                    excerpt_of(input));

@@ -45,6 +45,8 @@ class RandomValues {
       case Type::timestamp:
       case Type::timestamptz:
         return below(20) == 0 ? timestamp_minus_infinity : std::max(integer(62), first_date * microseconds_per_day);
+      case Type::time:
+        return static_cast<int64_t>(below(microseconds_per_day + 1));
       case Type::interval:
         return Interval{.microseconds = below(2) == 0 ? integer(2) * microseconds_per_day : integer(64),
                         .days = static_cast<int32_t>(below(2) == 0 ? integer(2) * 30 : integer(32)),

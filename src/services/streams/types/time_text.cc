@@ -76,7 +76,7 @@ class TimeParser {
 
   SqlResult<WrittenTime> parse() {
     skip_weekday();
-    if (!take_date() || !take_clock()) return invalid_input(type_, text_);
+    if (!(type_ == Type::time ? skip_to_clock() : take_date()) || !take_clock()) return invalid_input(type_, text_);
     for (in_.skip_white_space(); !in_.at_end(); in_.skip_white_space()) TRY_STATUS(take_suffix());
     if (offset_ && !offset_->is_valid())
       return sql_error(sqlstate::invalid_time_zone_displacement_value, "time zone displacement out of range: \"{}\"",
@@ -138,6 +138,16 @@ class TimeParser {
     civil_ = {.year = year.value, .month = month.value, .day = day.value};
     has_short_year_ = year.digits <= 2;
     return year.digits > 0 && day.digits > 0;
+  }
+
+  /// Takes a date, if one is there. False unless a time of day follows.
+  bool skip_to_clock() {
+    Scanner ahead = in_;
+    const size_t digits = ahead.take_digits().size();
+    const bool has_date = digits == 8 || (digits > 0 ? ahead.peek() == '-' || ahead.peek() == '/' : in_.peek() != 'T');
+    if (has_date && digits != 6 && !take_date()) return false;
+    in_.take_while(is_space_or_comma);
+    return is_digit(in_.peek(in_.peek() == 'T' ? 1 : 0));
   }
 
   /// True also where there is no time of day.
@@ -258,6 +268,11 @@ SqlResult<int64_t> parse_timestamp(Type type, std::string_view text, const Zone*
   const bool is_local = type == Type::timestamptz && !written.offset && zone != nullptr;
   if (const SqlResult<int64_t> instant = is_local ? zone->instant_of(time) : checked_timestamp(time)) return *instant;
   return sql_error(sqlstate::datetime_field_overflow, "timestamp out of range: \"{}\"", excerpt_of(text));
+}
+
+SqlResult<int64_t> parse_time(std::string_view text) {
+  TRY(const WrittenTime written, TimeParser(Type::time, text, true).parse());
+  return written.microseconds;
 }
 
 SqlResult<int64_t> parse_zone(std::string_view text) {

@@ -10,6 +10,8 @@ namespace asterism::streams {
 /// a named zone without `zone`, and for words that read the clock, such as 'now'.
 SqlResult<int64_t> parse_date(std::string_view text, const Zone* zone);
 SqlResult<int64_t> parse_timestamp(Type type, std::string_view text, const Zone* zone);
+/// A date before the time of day, and a zone behind it, are ignored.
+SqlResult<int64_t> parse_time(std::string_view text);
 
 /// UTC or a numeric zone of AT TIME ZONE, in microseconds east of Greenwich. As in POSIX and PostgreSQL, '+02' lies to
 /// the west.

@@ -35,6 +35,7 @@ constexpr auto type_facts = std::to_array<TypeFacts>({
     {Type::jsonb, "jsonb", 3802, 3807, -1, "jsonb"},
     {Type::bytea, "bytea", 17, 1001, -1, "bytea"},
     {Type::uuid, "uuid", 2950, 2951, 16, "uuid"},
+    {Type::time, "time", 1083, 1183, 8, "time without time zone"},
     {Type::text, "varchar", 1043, 1015},
     {Type::text, "bpchar", 1042, 1014},
     {Type::text, "name", 19, 1003},

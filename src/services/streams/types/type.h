@@ -26,8 +26,9 @@ enum class Type : uint8_t {
   jsonb = 13,
   bytea = 14,
   uuid = 15,
+  time = 16,  // without a zone
 };
-inline constexpr size_t type_count = 16;
+inline constexpr size_t type_count = 17;
 
 constexpr bool is_integer(Type type) { return type == Type::int2 || type == Type::int4 || type == Type::int8; }
 constexpr bool is_float(Type type) { return type == Type::float4 || type == Type::float8; }
@@ -51,7 +52,7 @@ int16_t size_of(Type type);
 /// Also for the other names of type_named().
 std::optional<Type> type_of_oid(uint32_t oid);
 
-/// Of varchar(length), numeric(length, scale) and timestamp(length).
+/// Of varchar(length), numeric(length, scale), timestamp(length) and time(length).
 struct TypeLimit {
   int32_t length = 0, scale = 0;
   bool operator==(const TypeLimit&) const = default;

@@ -18,7 +18,7 @@ class Array;
 
 /// | alternative | types |
 /// |---|---|
-/// | int64_t | the integers; date (days) and the timestamps (microseconds, UTC), from 2000-01-01 |
+/// | int64_t | the integers; date (days) and the timestamps (microseconds, UTC), from 2000-01-01; time (microseconds) |
 /// | double | float4 (rounded to it) and float8 |
 /// | std::string | text and unknown (UTF-8 without NUL), jsonb (its text as PostgreSQL prints it), bytea, uuid (16
 /// bytes) |

@@ -29,9 +29,10 @@ struct Writing {
 
 SqlResult<DuckType> type_to_write(const Column& column) {
   const Type element = element_of(column.type);
-  if (element == Type::interval) {
+  if (element == Type::interval || element == Type::time) {
     SqlError error(sqlstate::feature_not_supported,
-                   fmt::format("column \"{}\" has the type interval, which cannot be written as Parquet", column.name));
+                   fmt::format("column \"{}\" has the type {}, which cannot be written as Parquet", column.name,
+                               name_of(element)));
     error.hint = "Write extract(epoch FROM ...) or a text instead.";
     return std::unexpected(std::move(error));
   }
