@@ -1,5 +1,6 @@
 #include "services/streams/types/row_encoding.h"
 
+#include <boost/container/small_vector.hpp>
 #include <cmath>
 
 namespace asterism::streams {
@@ -130,36 +131,49 @@ class RowDecoder {
     Row row;
     row.reserve(needed_.empty() ? usual_columns : needed_.size());
     // A failed reader yields zeros, which end the row.
-    for (uint8_t first = in_.u8(); first != tag::end_of_row; first = in_.u8())
-      if (is_needed(row.size()) || !skip_key(first, row)) read_key(first, row);
-    if (!needs_details_ && needed_.empty()) return row;
-    for (size_t place = 0; place < row.size() && !in_.failed(); ++place) {
-      if (is_needed(place) || !std::holds_alternative<Numeric>(row[place]))
-        read_detail(row[place]);
+    for (uint8_t first = in_.u8(); first != tag::end_of_row; first = in_.u8()) {
+      const size_t place = row.size();
+      if (!is_needed(place) && skip_key(first))
+        row.emplace_back();
       else
-        read_integer();
-      if (!is_needed(place) && !is_null(row[place])) row[place] = Null();
+        read_key(first, row);
+      if (may_have_detail(first)) detailed_.push_back(place);
+    }
+    for (const size_t place : detailed_) {
+      if (in_.failed()) break;
+      if (is_null(row[place]))
+        read_integer();  // the scale of a numeric that was skipped
+      else
+        read_detail(row[place]);
+      if (!is_needed(place)) row[place] = Null();
     }
     return row;
   }
 
  private:
   bool is_needed(size_t place) const { return place >= needed_.size() || needed_[place]; }
+  static bool may_have_detail(uint8_t first) { return first >= tag::real && first <= tag::array && first != tag::text; }
 
-  /// Passes over a text or a numeric, which take long to build. A numeric leaves a zero, because it has a detail.
-  bool skip_key(uint8_t first, Row& row) {
+  /// False for a value that must be read to find its end or its detail.
+  bool skip_key(uint8_t first) {
     if (first == tag::text) {
       in_.raw(in_.rest().find(text_end));
       in_.u8();
-      row.emplace_back();
-      return true;
+    } else if (first == tag::numeric_negative || first == tag::numeric_positive) {
+      const uint8_t mask = first == tag::numeric_negative ? 0xff : 0;
+      read_integer(mask);
+      for (bool has_more = true; has_more;) has_more = (in_.u8() ^ mask) % 2 == 1 && !in_.failed();
+    } else if (first >= tag::integer_first && first <= tag::integer_last) {
+      in_.raw(integer_size_after(first));
+    } else {
+      return first == tag::is_false || first == tag::is_true;
     }
-    if (first != tag::numeric_negative && first != tag::numeric_positive) return false;
-    const uint8_t mask = first == tag::numeric_negative ? 0xff : 0;
-    read_integer(mask);
-    for (bool has_more = true; has_more;) has_more = (in_.u8() ^ mask) % 2 == 1 && !in_.failed();
-    row.emplace_back(Numeric());
     return true;
+  }
+
+  static size_t integer_size_after(uint8_t first) {
+    if (first < tag::integer_zero) return tag::integer_zero - first;
+    return first > tag::integer_small_last ? first - tag::integer_small_last : 0;
   }
 
   void read_key(uint8_t first, Row& row) {
@@ -211,8 +225,7 @@ class RowDecoder {
     if (first < tag::integer_first || first > tag::integer_last) return malformed<int64_t>();
     const bool is_negative = first < tag::integer_zero;
     uint64_t bits = is_negative ? ~uint64_t{0} : 0;
-    for (const char byte : in_.raw(is_negative ? tag::integer_zero - first : first - tag::integer_small_last))
-      bits = bits << 8 | (static_cast<uint8_t>(byte) ^ mask);
+    for (const char byte : in_.raw(integer_size_after(first))) bits = bits << 8 | (static_cast<uint8_t>(byte) ^ mask);
     return static_cast<int64_t>(bits);
   }
 
@@ -220,9 +233,7 @@ class RowDecoder {
 
   double read_float() {
     const uint64_t bits = in_.u64_be();
-    const auto value = std::bit_cast<double>((bits & float_sign_bit) != 0 ? bits ^ float_sign_bit : ~bits);
-    needs_details_ |= value == 0;
-    return value;
+    return std::bit_cast<double>((bits & float_sign_bit) != 0 ? bits ^ float_sign_bit : ~bits);
   }
 
   std::string read_text() {
@@ -240,13 +251,13 @@ class RowDecoder {
 
   /// Yields the number with the least scale that holds it.
   Numeric read_numeric(uint8_t first) {
-    needs_details_ = true;
     if (first == tag::numeric_zero) return {};
     if (first == tag::numeric_nan) return Numeric::nan();
     const uint8_t mask = first == tag::numeric_negative ? 0xff : 0;
     const int64_t biased = read_integer(mask);
     if (biased < exponent_bias - stored_numeric_digits_max || biased > exponent_bias + stored_numeric_digits_max)
       return malformed<Numeric>();
+    if (std::optional<Numeric> number = read_short_digits(mask, biased - exponent_bias)) return *std::move(number);
     std::string digits;
     for (bool has_more = true; has_more;) {
       const int byte = in_.u8() ^ mask;
@@ -261,9 +272,31 @@ class RowDecoder {
     return Numeric::from_digits(mask != 0, digits, exponent, std::max(-exponent, 0));
   }
 
+  /// The same for the usual numbers, without their text. None, and nothing is read, for any others.
+  std::optional<Numeric> read_short_digits(uint8_t mask, int64_t exponent) {
+    constexpr int64_t digits_max = 18;
+    if (exponent > digits_max) return std::nullopt;
+    int64_t mantissa = 0, scale = -exponent;
+    for (size_t count = 0; const char each : in_.rest().substr(0, digits_max / 2)) {
+      const int byte = static_cast<uint8_t>(each) ^ mask;
+      if (byte >= 200) break;
+      mantissa = mantissa * 100 + byte / 2;
+      scale += 2;
+      ++count;
+      if (byte % 2 == 1) continue;
+      if (scale > 0 && mantissa % 10 == 0) {
+        mantissa /= 10;
+        --scale;
+      }
+      for (; scale < 0; ++scale) mantissa *= 10;
+      in_.raw(count);
+      return Numeric::from_int128(mask != 0 ? -mantissa : mantissa, static_cast<int>(scale));
+    }
+    return std::nullopt;
+  }
+
   /// The length may not fit an Interval until the months and days are known, so it waits in lengths_.
   Interval read_interval() {
-    needs_details_ = true;
     const Int128 days = read_integer();
     lengths_.push_back(days * microseconds_per_day + read_integer());
     return {};
@@ -299,7 +332,7 @@ class RowDecoder {
 
   ByteReader& in_;
   const std::vector<bool>& needed_;
-  bool needs_details_ = false;
+  boost::container::small_vector<size_t, 16> detailed_;  // the places of the values that may have a detail
   std::vector<Int128> lengths_;
   size_t next_length_ = 0;
 };
