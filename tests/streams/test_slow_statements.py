@@ -66,8 +66,7 @@ def test_a_cancellation_ends_the_computation(node, name):
         since = seconds(node)
         # A prepared statement computes its constants at Parse and Bind.
         running = pool.submit(connection.execute, SLOW[name], prepare=name == "constants")
-        # A fast machine has made the series' rows in 0.25 s, and the planning that follows cannot be interrupted.
-        compute_for(node, 0.05 if name == "series" else 0.3, since)
+        compute_for(node, 0.3, since)
         connection.cancel()
         with pytest.raises(psycopg.errors.QueryCanceled):
             running.result()

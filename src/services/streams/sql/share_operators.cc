@@ -12,6 +12,13 @@ namespace {
 /// An operator is compared with so many others that have its sources, so the pass takes linear time.
 constexpr size_t compared_operators_max = 16;
 
+/// Comparing such rows takes longer than yielding them twice, and a cancellation could not stop it.
+bool has_many_rows(const Operator& checked) {
+  constexpr size_t compared_rows_max = 10'000;
+  const auto* values = std::get_if<op::Values>(&checked.does);
+  return values != nullptr && values->rows.size() > compared_rows_max;
+}
+
 /// Tells apart what == does not: constants that are equal but print differently, such as 1.0 and 1.00.
 Bytes spelling_of(Operator spelled) {
   if (auto* values = std::get_if<op::Values>(&spelled.does)) values->series = {};
@@ -29,8 +36,9 @@ Plan share_operators(Plan plan) {
   for (Operator& current : plan.operators) {
     for (uint32_t* source : source_fields(current)) *source = places[*source];
     std::vector<uint32_t>& peers = by_sources[sources_of(current)];
-    const auto equal = std::ranges::find_if(
-        peers, [&](uint32_t peer) { return kept[peer] == current && spelling_of(kept[peer]) == spelling_of(current); });
+    const auto equal = std::ranges::find_if(peers, [&](uint32_t peer) {
+      return !has_many_rows(current) && kept[peer] == current && spelling_of(kept[peer]) == spelling_of(current);
+    });
     if (equal != peers.end()) {
       places.push_back(*equal);
       continue;
