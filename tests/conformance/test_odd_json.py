@@ -113,6 +113,7 @@ def route_requests(client):
     yield "/keys/run", {"commands": [["SET", "a", {"base64": "YQ=="}], ["GET", "a"]], "database": 0, "cluster": False}
     yield "/keys/overview", {}
     yield "/streams/query", {"sql": "SELECT 1", "rows": 1, "seconds": 1}
+    yield "/streams/progress", {"digest": "1"}
     yield "/streams/relations", {}
     yield "/content/overview", {}
     yield "/content/pin", {"cid": "bafkqaaa", "name": "empty"}

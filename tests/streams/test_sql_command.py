@@ -9,6 +9,7 @@ import signal
 import subprocess
 
 from cluster import ASTERISM, OTHER_PORT_OFFSET, Cluster, command, wait_until
+from views import produce
 
 
 def sql(cluster, *words, stdin="", code=0):
@@ -158,3 +159,14 @@ def test_following_prints_each_change_and_survives_a_node(cluster):
         sql(cluster, "-c", "INSERT INTO votes VALUES (1)")
         assert '"rows"' not in follower.see('"rows":[["1"]]')
         assert follower.process.wait(20) == 0
+
+
+def test_a_long_query_shows_its_splits(cluster):
+    assert command("topic", "create", "slow", "--partitions", "3", "--data", cluster.data).returncode == 0
+    for partition in range(3):
+        produce(cluster, "slow", [{"n": 0 if partition == 0 else 40_000}] * 1000, partition=partition)
+    sql(cluster, "-c", "CREATE TABLE slow (n int) WITH (topic = 'slow')")
+    # A row of the later partitions takes about a second.
+    query = "SELECT count(*) FROM slow WHERE repeat('a', n) LIKE '%' || repeat('a', n / 2) || 'b'"
+    with running(cluster, "-c", query, terminal=True) as slow:
+        slow.see("1 of 3 splits")

@@ -2,6 +2,7 @@
 
 #include <boost/json.hpp>
 
+#include "engine/base/hash.h"
 #include "front/command/ask_nodes.h"
 #include "front/command/output.h"
 
@@ -50,6 +51,11 @@ Task<Result<SqlAnswer>> SqlClient::run(SqlRequest request) {
 Task<Result<boost::json::array>> SqlClient::relations() {
   CO_TRY(const boost::json::object body, co_await routes_.call({.path = "/streams/relations", .repeatable = true}));
   co_return array_member(body, "relations");
+}
+
+Task<Result<boost::json::object>> SqlClient::progress(std::string_view text) {
+  return routes_.call(
+      {.path = "/streams/progress", .body = {{"digest", std::to_string(xxh3(text))}}, .repeatable = true});
 }
 
 const boost::json::object* find_relation(const boost::json::array& relations, std::string_view name) {

@@ -40,6 +40,8 @@ class SqlClient {
   /// An error of SQL is no error of the call. Errors: too_large.
   Task<Result<SqlAnswer>> run(SqlRequest request);
   Task<Result<boost::json::array>> relations();
+  /// Of a text that another client runs.
+  Task<Result<boost::json::object>> progress(std::string_view text);
 
  private:
   explicit SqlClient(RouteClient routes) : routes_(std::move(routes)) {}

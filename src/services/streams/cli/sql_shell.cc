@@ -54,14 +54,13 @@ bool SqlShell::run_statements(const SqlPiece& piece) {
   const SqlRequest request{
       .text = piece.text, .rows = options_.rows, .seconds = options_.timeout_s, .repeatable = is_sql_query(piece.text)};
   const std::optional<SqlViewWait> view = view_wait_of(piece.text);
-  std::optional<Result<SqlAnswer>> answer;
-  if (view) {
-    Result<SqlClient> watcher = SqlClient::open(core_, options_.data);
-    if (!watcher) return sql_failure(watcher.error().message);
-    answer = run_task(core_, run_with_view_progress(client_, *watcher, request, *view), &was_interrupted_);
-  } else {
-    answer = run_task(core_, client_.run(request), &was_interrupted_);
-  }
+  Result<SqlClient> watcher = SqlClient::open(core_, options_.data);
+  if (!watcher) return sql_failure(watcher.error().message);
+  const std::optional<Result<SqlAnswer>> answer =
+      run_task(core_,
+               view ? run_with_view_progress(client_, *watcher, request, *view)
+                    : run_with_scan_progress(client_, *watcher, request),
+               &was_interrupted_);
   if (!answer && view) return sql_failure("stopped waiting; the view goes on being filled, as \\views shows");
   if (!answer) return sql_failure("stopped waiting; the statement may still take effect");
   if (!print_answer(*answer, piece)) return false;

@@ -34,7 +34,26 @@ Task<void> show_view_progress(SqlClient& watcher, std::string name) {
   }
 }
 
+/// Never ends on a terminal.
+Task<void> show_scan_progress(SqlClient& watcher, std::string text) {
+  for (ProgressBar bar(true); bar.shown();) {
+    co_await sleep_for(view_progress_every);
+    const Result<boost::json::object> progress = co_await watcher.progress(text);
+    if (!progress) continue;
+    const auto done = integer_member(*progress, "done"), splits = integer_member(*progress, "splits");
+    // A plain table is one split.
+    if (splits > 1)
+      bar.show(static_cast<double>(done) / static_cast<double>(splits), fmt::format("{} of {} splits", done, splits));
+  }
+}
+
 }  // namespace
+
+Task<Result<SqlAnswer>> run_with_scan_progress(SqlClient& client, SqlClient& watcher, SqlRequest request) {
+  TaskGroup progress(co_await current_executor());
+  progress.spawn(show_scan_progress(watcher, request.text));
+  co_return co_await client.run(std::move(request));
+}
 
 Task<Result<SqlAnswer>> run_with_view_progress(SqlClient& client, SqlClient& watcher, SqlRequest request,
                                                SqlViewWait view) {

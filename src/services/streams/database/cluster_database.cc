@@ -19,11 +19,13 @@ struct HeldSnapshots {
 
 namespace {
 
-proto::KeyRange range_of(const Entry& stored, const Input& input) {
+/// `choice` is one of Input::among, or null.
+proto::KeyRange range_of(const Entry& stored, const Input& input, const Value& choice = {}) {
   const StoreId store = stored.definition.store();
   Bytes prefix = input.part == Input::Part::errors ? layout::errors(store) : layout::rows(store);
   if (input.part == Input::Part::late) prefix = layout::late(store);
   for (const Value& value : input.prefix) append_key(value, prefix);
+  if (!is_null(choice)) append_key(choice, prefix);
   proto::KeyRange range;
   const auto with_bound = [&](const Value& bound) {
     Bytes key = prefix;
@@ -174,16 +176,59 @@ Task<SqlResult<FlowClient::Opened>> ClusterDatabase::open_held(const Requester& 
   }
   const HeldSnapshots::Flow& snapshot = held.at(flow);
   FlowClient::Opened opened{.reply = {}, .cursor = snapshot.cursor};
-  for (int i = 0; i < open.ranges_size(); ++i) {
+  for (int i = 0; i < open.stores_size(); ++i) {
     const Relation& relation = *entries[static_cast<size_t>(i)]->relation;
     if (!snapshot.stores.contains(open.stores(i)))
       co_return sql_error(sqlstate::serialization_failure, "\"{}\" is newer than the transaction's snapshot",
                           relation.name);
     if (open.ranges(i).from().starts_with(layout::rows(open.stores(i))))
       warn_about(requester, relation, snapshot.stores.at(open.stores(i)));
-    opened.reply.add_pages()->set_next(open.ranges(i).from());
   }
+  for (const proto::KeyRange& range : open.ranges()) opened.reply.add_pages()->set_next(range.from());
   co_return opened;
+}
+
+bool ClusterDatabase::may_divide(const Input& input) const {
+  return input.part == Input::Part::rows && flows_.context.member.cluster.level() >= pieces_feature_level;
+}
+
+/// Sets the readers of the inputs with these numbers, which are stored in one flow.
+Task<SqlStatus> ClusterDatabase::read_flow(const Requester& requester, const Schema& schema,
+                                           const std::vector<Input>& inputs, const std::vector<size_t>& numbers,
+                                           RowReaders& readers) {
+  std::vector<const Entry*> entries;
+  proto::Request::Open open;
+  for (const size_t i : numbers) {
+    entries.push_back(schema.find(inputs[i].relation));
+    open.add_stores(entries.back()->definition.store());
+    *open.add_ranges() = range_of(*entries.back(), inputs[i], inputs[i].among.empty() ? Value() : inputs[i].among[0]);
+  }
+  // Each store has the range at its own place, and further ones follow.
+  for (const size_t i : numbers)
+    for (size_t choice = 1; choice < inputs[i].among.size(); ++choice)
+      *open.add_ranges() = range_of(*schema.find(inputs[i].relation), inputs[i], inputs[i].among[choice]);
+  const auto open_flow = requester.snapshots != nullptr ? &ClusterDatabase::open_held : &ClusterDatabase::open_filled;
+  CO_TRY(FlowClient::Opened opened, co_await (this->*open_flow)(requester, schema, std::move(entries), open));
+
+  for (int k = 0, further = open.stores_size(); k < open.stores_size(); ++k) {
+    const size_t i = numbers[static_cast<size_t>(k)];
+    const Input& input = inputs[i];
+    // A held snapshot has no first page by which to tell.
+    const proto::Reply::Page& first = opened.reply.pages(k);
+    const bool is_large =
+        input.among.empty() && !first.next().empty() && (input.prefix.empty() || !first.pairs().empty());
+    std::deque<RangeReader> ranges;
+    for (int place = k;; place = further++) {
+      ranges.emplace_back(opened.cursor, std::move(*opened.reply.mutable_pages(place)), open.ranges(place).to());
+      if (ranges.size() >= input.among.size()) break;
+    }
+    readers[i] = stored_reader(std::move(ranges), input);
+    if (k < opened.reply.stores_size()) readers[i]->relation_rows = opened.reply.stores(k).progress().rows();
+    if (is_large && may_divide(input))
+      readers[i]->divided = std::bind_front(leader_reader, std::cref(flows_.context), std::cref(requester),
+                                            schema.entries.at(input.relation), opened.cursor, open.ranges(k));
+  }
+  co_return SqlStatus();
 }
 
 Task<SqlResult<RowReaders>> ClusterDatabase::read(const Requester& requester, std::vector<Input> inputs) {
@@ -209,24 +254,11 @@ Task<SqlResult<RowReaders>> ClusterDatabase::read(const Requester& requester, st
     else
       readers[i] =
           (entry->reads_outside() ? outside_reader : source_reader)(flows_.context, requester, entry, inputs[i]);
+    if (entry->reads_topic() && may_divide(inputs[i]))
+      readers[i]->divided = std::bind_front(partitions_reader, std::cref(flows_.context), std::cref(requester), entry);
   }
-  for (const auto& [flow, numbers] : by_flow) {
-    std::vector<const Entry*> entries;
-    proto::Request::Open open;
-    for (const size_t i : numbers) {
-      entries.push_back(schema->find(inputs[i].relation));
-      open.add_stores(entries.back()->definition.store());
-      *open.add_ranges() = range_of(*entries.back(), inputs[i]);
-    }
-    const auto open_flow = requester.snapshots != nullptr ? &ClusterDatabase::open_held : &ClusterDatabase::open_filled;
-    CO_TRY(FlowClient::Opened opened, co_await (this->*open_flow)(requester, *schema, std::move(entries), open));
-    for (int k = 0; k < open.ranges_size(); ++k) {
-      const size_t i = numbers[static_cast<size_t>(k)];
-      RangeReader range(opened.cursor, std::move(*opened.reply.mutable_pages(k)), open.ranges(k).to());
-      readers[i] = stored_reader(std::move(range), inputs[i]);
-      if (k < opened.reply.stores_size()) readers[i]->relation_rows = opened.reply.stores(k).progress().rows();
-    }
-  }
+  for (const auto& [flow, numbers] : by_flow)
+    CO_TRY_STATUS(co_await read_flow(requester, *schema, inputs, numbers, readers));
   co_return readers;
 }
 

@@ -57,6 +57,9 @@ class ClusterDatabase final : public Database {
                                                   std::vector<const Entry*> entries, proto::Request::Open open);
   Task<SqlResult<FlowClient::Opened>> open_held(const Requester& requester, const Schema& schema,
                                                 std::vector<const Entry*> entries, proto::Request::Open open);
+  bool may_divide(const Input& input) const;
+  Task<SqlStatus> read_flow(const Requester& requester, const Schema& schema, const std::vector<Input>& inputs,
+                            const std::vector<size_t>& numbers, RowReaders& readers);
   Task<SqlResult<proto::CatalogChange>> change_catalog(Draft* draft, PlanChange plan);
   Task<SqlStatus> unmark(const std::vector<TableChanges>& tables, uint64_t own_draft);
   Task<SqlResult<proto::CatalogChange>> prepare_create(const Requester& requester, const Schema& schema,

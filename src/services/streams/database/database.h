@@ -17,6 +17,11 @@ using Relations = std::map<std::string, std::shared_ptr<const Relation>, std::le
 /// The states of flows that a transaction has read.
 struct HeldSnapshots;
 
+/// Of the scans that a session's statements have begun on other nodes.
+struct SplitProgress {
+  uint64_t done = 0, all = 0;
+};
+
 /// On whose behalf a call is made. It must outlive the call, and the readers that it returns.
 struct Requester {
   std::optional<Principal> role;  // none without logins: it may do everything
@@ -28,6 +33,7 @@ struct Requester {
   std::shared_ptr<HeldSnapshots> snapshots{};
   /// While it lives, a new reader keeps it, and adds lines for EXPLAIN ANALYZE when it is destroyed.
   std::weak_ptr<std::vector<std::string>> notes{};
+  std::shared_ptr<SplitProgress> progress{};  // may be null
 };
 /// For the calls of other services.
 inline std::string user_of(const Requester& requester) { return requester.role ? requester.role->role() : ""; }
@@ -43,6 +49,9 @@ class RowReader {
   virtual Task<SqlResult<Page>> next() = 0;
 
   int64_t relation_rows = 0;  // of the whole table or view, where that is known
+  /// Set if there are many rows, and their nodes can run an Input::at_files. It returns the reader of what that plan
+  /// yields, which replaces this one before its first call.
+  std::function<std::unique_ptr<RowReader>(std::shared_ptr<const Plan>)> divided;
 };
 using RowReaders = std::vector<std::unique_ptr<RowReader>>;
 

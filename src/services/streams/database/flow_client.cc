@@ -12,13 +12,6 @@ constexpr Duration leader_poll = 10ms, answer_limit = 10s;
 /// A write waits for the steps before it, and can be large.
 constexpr Duration write_answer_limit = 120s;
 
-SqlResult<proto::Reply> read_reply(BytesView answer) {
-  proto::Reply reply;
-  TRY_STATUS(group_set::parse(answer, reply));
-  if (reply.has_refusal()) return std::unexpected(SqlError(reply.refusal().state(), reply.refusal().message()));
-  return reply;
-}
-
 Task<Result<Bytes>> encode_off_core(Compute& compute, proto::Request request) {
   return run_computation(compute, 1ms, [owned = std::move(request)]() mutable -> Result<Bytes> {
     return std::exchange(owned, {}).SerializeAsString();
@@ -34,6 +27,13 @@ Buffer start_limit_field(Duration limit) {
 
 }  // namespace
 
+SqlResult<proto::Reply> read_reply(BytesView answer) {
+  proto::Reply reply;
+  TRY_STATUS(group_set::parse(answer, reply));
+  if (reply.has_refusal()) return std::unexpected(SqlError(reply.refusal().state(), reply.refusal().message()));
+  return reply;
+}
+
 FlowClient::Cursor::~Cursor() {
   proto::Request request;
   request.set_flow(flow_);
@@ -41,11 +41,11 @@ FlowClient::Cursor::~Cursor() {
   client_.flows_.context.member.rpc.send(node_, flow_leader_rpc, request.SerializeAsString(), RpcPriority::request);
 }
 
-Task<SqlResult<proto::Reply>> FlowClient::Cursor::call(proto::Request request) {
+Task<SqlResult<proto::Reply>> FlowClient::Cursor::call(proto::Request request, Duration limit) {
   const ServiceContext& context = client_.flows_.context;
   request.set_flow(flow_);
   const Result<Bytes> answer = co_await context.member.rpc.call(node_, flow_leader_rpc, request.SerializeAsString(),
-                                                                context.executor.now() + answer_limit);
+                                                                context.executor.now() + limit);
   if (!answer)
     co_return sql_error(sqlstate::serialization_failure,
                         "the node with the query's snapshot does not answer ({}); run the query again",
@@ -57,15 +57,23 @@ Task<SqlResult<proto::Reply::Page>> FlowClient::Cursor::read(proto::KeyRange ran
   proto::Request request;
   request.mutable_read()->set_cursor(id_);
   *request.mutable_read()->mutable_range() = std::move(range);
-  CO_TRY(proto::Reply reply, co_await call(std::move(request)));
+  CO_TRY(proto::Reply reply, co_await call(std::move(request), answer_limit));
   if (reply.pages_size() != 1) co_return sql_error(sqlstate::data_corrupted, "a node has answered without a page");
   co_return std::move(*reply.mutable_pages(0));
+}
+
+Task<SqlResult<proto::ScanPiece>> FlowClient::Cursor::scan(proto::Request::Scan scan) {
+  proto::Request request;
+  scan.set_cursor(id_);
+  *request.mutable_scan() = std::move(scan);
+  CO_TRY(proto::Reply reply, co_await call(std::move(request), scan_answer_limit));
+  co_return std::move(*reply.mutable_piece());
 }
 
 Task<SqlResult<proto::Reply>> FlowClient::Cursor::follow() {
   proto::Request request;
   request.set_follow(id_);
-  return call(std::move(request));
+  return call(std::move(request), answer_limit);
 }
 
 Task<SqlResult<FlowClient::Answer>> FlowClient::call_leader(uint32_t flow, proto::Request request, Duration limit,

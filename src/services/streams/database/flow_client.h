@@ -6,6 +6,12 @@
 
 namespace asterism::streams {
 
+/// For the answer to a Request.Scan. A node that goes down fails its calls sooner.
+inline constexpr Duration scan_answer_limit = 10min;
+
+/// Errors: the reply's refusal, data_corrupted.
+SqlResult<proto::Reply> read_reply(BytesView answer);
+
 /// Used by one core.
 class FlowClient {
  public:
@@ -22,9 +28,12 @@ class FlowClient {
     /// Errors: serialization_failure, if the snapshot is gone.
     Task<SqlResult<proto::Reply::Page>> read(proto::KeyRange range);
     Task<SqlResult<proto::Reply>> follow();
+    /// Gives the request this cursor. Errors: as read(), and those of the request's plan.
+    Task<SqlResult<proto::ScanPiece>> scan(proto::Request::Scan scan);
+    NodeId node() const { return node_; }
 
    private:
-    Task<SqlResult<proto::Reply>> call(proto::Request request);
+    Task<SqlResult<proto::Reply>> call(proto::Request request, Duration limit);
 
     FlowClient& client_;
     const NodeId node_;

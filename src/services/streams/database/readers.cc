@@ -1,8 +1,6 @@
 #include "services/streams/database/readers.h"
 
 #include "engine/runtime/compute.h"
-#include "services/streams/flow/layout.h"
-#include "services/streams/flow/pair_list.h"
 #include "services/streams/flow/row_list.h"
 #include "services/streams/source/files.h"
 #include "services/streams/source/record_decoder.h"
@@ -14,26 +12,21 @@ namespace {
 
 Task<SqlResult<Changes>> next_rows(RangeReader& range, std::vector<bool> needed = {}) {
   CO_TRY(const Bytes list, co_await range.next());
-  CO_TRY(const auto pairs, read_pair_list(list));
-  Changes rows;
-  rows.reserve(pairs.size());
-  for (const auto& [key, value] : pairs) {
-    CO_TRY(Change row, read_stored_row(BytesView(key).substr(layout::row_prefix_bytes), value.value_or(""), needed));
-    rows.push_back(std::move(row));
-  }
-  co_return rows;
+  co_return read_stored_rows(list, needed);
 }
 
 class StoredReader final : public RowReader {
  public:
-  StoredReader(RangeReader range, std::vector<bool> needed) : range_(std::move(range)), needed_(std::move(needed)) {}
+  StoredReader(std::deque<RangeReader> ranges, std::vector<bool> needed)
+      : ranges_(std::move(ranges)), needed_(std::move(needed)) {}
   Task<SqlResult<Page>> next() override {
-    CO_TRY(Changes rows, co_await next_rows(range_, needed_));
-    co_return Page{.rows = std::move(rows), .is_last = range_.has_ended()};
+    CO_TRY(Changes rows, co_await next_rows(ranges_.front(), needed_));
+    if (ranges_.front().has_ended()) ranges_.pop_front();
+    co_return Page{.rows = std::move(rows), .is_last = ranges_.empty()};
   }
 
  private:
-  RangeReader range_;
+  std::deque<RangeReader> ranges_;
   const std::vector<bool> needed_;
 };
 
@@ -77,21 +70,24 @@ class ScanOfSource final : public RowReader {
       latest_event_us_.reset();
     }
     if (part_ == parts_.size()) {
-      warn();
+      if (!doubt_.empty()) requester_.notify(SqlError(sqlstate::warning, doubt_));
+      left_out_.tell(requester_, source_->relation->name);
       co_return Page{.rows = {}, .is_last = true};
     }
     CO_TRY(RecordPage page, co_await read_part());
     const Duration cost = std::ssize(page.records) * 2us;
-    auto decode = [source = source_, needed = needed_, owned = std::move(page)]() -> Result<RecordDecoder::Decoded> {
-      return RecordDecoder(*source, needed).decode(owned, owned.records);
+    auto decode = [source = source_, needed = needed_, latest_us = latest_event_us_,
+                   owned = std::move(page)]() -> Result<SourceRows> {
+      SourceRows decoded{.latest_event_us = latest_us};
+      decoded.add(*source, needed, owned, owned.records);
+      return decoded;
     };
-    CO_TRY(RecordDecoder::Decoded decoded, co_await run_computation(context_.compute, cost, std::move(decode)));
+    CO_TRY(SourceRows decoded, co_await run_computation(context_.compute, cost, std::move(decode)));
     if (yields_errors_) co_return Page{.rows = std::move(decoded.errors)};
-    bad_records_ += decoded.errors.size();
-    if (!source_->definition.source().has_event_time()) co_return Page{.rows = std::move(decoded.rows)};
-    Changes timely = without_late(*source_, decoded.rows, latest_event_us_);
-    late_rows_ += decoded.rows.size() - timely.size();
-    co_return Page{.rows = std::move(timely)};
+    latest_event_us_ = decoded.latest_event_us;
+    left_out_.bad_records += decoded.errors.size();
+    left_out_.late_rows += decoded.late_rows;
+    co_return Page{.rows = std::move(decoded.rows)};
   }
 
  private:
@@ -124,19 +120,6 @@ class ScanOfSource final : public RowReader {
     co_return page;
   }
 
-  void warn() const {
-    const std::string& name = source_->relation->name;
-    if (!doubt_.empty()) requester_.notify(SqlError(sqlstate::warning, doubt_));
-    if (late_rows_ > 0)
-      requester_.notify(
-          SqlError(sqlstate::notice, fmt::format("late rows of {} that are left out: {}", name, late_rows_)));
-    if (bad_records_ == 0) return;
-    SqlError warning(sqlstate::warning,
-                     fmt::format("records that do not fit table {} and are left out: {}", name, bad_records_));
-    warning.hint = fmt::format("SELECT * FROM errors({}) shows them.", name);
-    requester_.notify(warning);
-  }
-
   const ServiceContext& context_;
   const Requester& requester_;
   const std::shared_ptr<const Entry> source_;
@@ -149,13 +132,24 @@ class ScanOfSource final : public RowReader {
   std::vector<TopicAccess::Offsets> parts_;  // what is left of each
   size_t part_ = 0;
   std::optional<int64_t> latest_event_us_;
-  uint64_t bad_records_ = 0, late_rows_ = 0;
+  LeftOutRecords left_out_;
 };
 
 }  // namespace
 
-std::unique_ptr<RowReader> stored_reader(RangeReader range, const Input& input) {
-  return std::make_unique<StoredReader>(std::move(range),
+void LeftOutRecords::tell(const Requester& requester, std::string_view table) const {
+  if (late_rows > 0)
+    requester.notify(
+        SqlError(sqlstate::notice, fmt::format("late rows of {} that are left out: {}", table, late_rows)));
+  if (bad_records == 0) return;
+  SqlError warning(sqlstate::warning,
+                   fmt::format("records that do not fit table {} and are left out: {}", table, bad_records));
+  warning.hint = fmt::format("SELECT * FROM errors({}) shows them.", table);
+  requester.notify(warning);
+}
+
+std::unique_ptr<RowReader> stored_reader(std::deque<RangeReader> ranges, const Input& input) {
+  return std::make_unique<StoredReader>(std::move(ranges),
                                         input.part == Input::Part::rows ? input.needed : std::vector<bool>());
 }
 

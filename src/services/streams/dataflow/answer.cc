@@ -17,24 +17,11 @@ constexpr uint64_t spare_pages = 4;
 /// Sorted and spilled rows are decoded so many at a time, by memory_of().
 constexpr uint64_t decoded_bytes = 64 << 10;
 
-SqlError error_of_row(const Row& row) { return {std::get<std::string>(row[0]), std::get<std::string>(row[1])}; }
-
 SqlStatus add_all(const Changes& changes, ChangeStore* spilled, ChangeStore& to) {
   for (const Change& change : changes) TRY_STATUS(to.add(change));
   for (ChangeStore::Position position; spilled != nullptr && !position.has_ended;) {
     TRY(const Changes some, spilled->read(position, decoded_bytes));
     for (const Change& change : some) TRY_STATUS(to.add(change));
-  }
-  return {};
-}
-
-/// Fails with the first of the errors, if there is one.
-SqlStatus check_errors(ChangeStore& errors) {
-  for (ChangeStore::Position position; !position.has_ended;) {
-    TRY(const Changes first, errors.read(position, 1));
-    if (first.empty()) continue;
-    TRY_STATUS(change_count(first[0].weight, 0));
-    return std::unexpected(error_of_row(first[0].row));
   }
   return {};
 }
@@ -107,7 +94,10 @@ SqlStatus Answer::finish() {
 StepLimits Answer::step_limits() const {
   if (options_.scratch == nullptr)
     return {.bytes_max = options_.bytes_max - memory_bytes(), .work_max = options_.work_max, .yields_at_end = true};
-  StepLimits limits{.work_max = options_.work_max, .waves = part_of_memory(wave_part), .yields_at_end = true};
+  StepLimits limits{.work_max = options_.work_max,
+                    .waves = part_of_memory(wave_part),
+                    .tagged_changes_min = options_.tagged_changes_min,
+                    .yields_at_end = true};
   // An aggregate, an UPDATE or a DELETE yields each row of the page twice. A DELETE must work on a full disk.
   for (const StepInput& input : inputs_)
     for (const Change& change : input.changes) limits.spare_bytes += spare_pages * memory_of(change.row);

@@ -22,6 +22,8 @@ class Answer {
     bool inputs_only_append = false;
     /// For each page. Beyond it: program_limit_exceeded.
     uint64_t work_max = StepLimits().work_max;
+    /// With `scratch`: see StepLimits.
+    size_t tagged_changes_min = 128;
   };
 
   Answer(Plan plan, Options options);

@@ -120,6 +120,7 @@ TEST(Answer, RandomPlansYieldTheSameWhenTheySpill) {
     Answer in_memory(plan, options);
     options.bytes_max = random.below(3000);
     options.scratch = &scratch.folder;
+    if (seed % 2 == 0) options.tagged_changes_min = 1;
     Answer answer(plan, options);
     const uint64_t written_before = scratch.folder.written_bytes();
     for (size_t page = 0; page < 8; ++page) {

@@ -75,4 +75,14 @@ SqlResult<Changes> ChangesInFile::read(Position& position, uint64_t bytes) {
   return changes;
 }
 
+SqlStatus check_errors(ChangeStore& errors) {
+  for (ChangeStore::Position position; !position.has_ended;) {
+    TRY(const Changes first, errors.read(position, 1));
+    if (first.empty()) continue;
+    TRY_STATUS(change_count(first[0].weight, 0));
+    return std::unexpected(error_of_row(first[0].row));
+  }
+  return {};
+}
+
 }  // namespace asterism::streams

@@ -52,4 +52,7 @@ class ChangesInFile final : public ChangeStore {
   bool is_finished_ = false;
 };
 
+/// Fails with the first of these rows of error_columns(), if there is one.
+SqlStatus check_errors(ChangeStore& errors);
+
 }  // namespace asterism::streams

@@ -312,7 +312,6 @@ const Columns& error_columns() {
 SqlResult<StepOutput> run_step(const Plan& plan, std::span<const StepInput> inputs, bool is_first, OrderedMap& state,
                                const StepLimits& limits, StepTime* time) {
   ASSERT(!plan.operators.empty() && inputs.size() == plan.inputs.size());
-  ASSERT(limits.tagged_changes_min == SIZE_MAX || limits.waves.folder == nullptr);
   return PlanStep(plan, inputs, is_first, state, limits, time).run();
 }
 

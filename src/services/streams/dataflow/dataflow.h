@@ -22,6 +22,7 @@ void consolidate(Changes& changes);
 /// A row for which an expression fails is left out of the result, and yields an error in its place. The error is
 /// retracted with the row. It is a row of these columns: the SQLSTATE, the message, and the failing row as text.
 const Columns& error_columns();
+inline SqlError error_of_row(const Row& row) { return {std::get<std::string>(row[0]), std::get<std::string>(row[1])}; }
 
 /// What an exit of a SpreadPart has yielded elsewhere: its rows, or partial groups.
 struct SpreadChanges {
@@ -58,8 +59,7 @@ struct StepLimits {
   uint64_t spare_bytes = 0;
   /// A get costs the state as much as the start of a scan, so operators read neighbouring keys by one scan.
   bool reads_ahead = false;
-  /// From so many changes on, a side of a join that only appends may store them unread, with a tag (README.md). Not
-  /// together with `waves`.
+  /// From so many changes on, a side of a join that only appends may store them unread, with a tag (README.md).
   size_t tagged_changes_min = SIZE_MAX;
   /// Only the sum of all steps matters, and every input will end. So window functions and ordered aggregates yield
   /// nothing until their source has ended. It must be the same in all steps.

@@ -11,7 +11,7 @@ std::optional<Type> result_type(op::Aggregate::Call::Kind kind, Type argument) {
   const bool is_small_integer = argument == Type::int2 || argument == Type::int4;
   const bool is_exact = is_small_integer || argument == Type::int8 || argument == Type::numeric;
   const bool is_float = argument == Type::float4 || argument == Type::float8;
-  const bool is_time = argument == Type::date || argument == Type::timestamp || argument == Type::timestamptz;
+  const bool is_time = argument == Type::date || argument == Type::time || is_timestamp(argument);
   switch (kind) {
     case Kind::count_rows:
     case Kind::count:
@@ -61,6 +61,8 @@ uint64_t memory_of_expressions(const std::vector<Expression>& expressions) {
 
 uint64_t memory_of_plan(const Plan& plan) {
   uint64_t bytes = 0;
+  for (const Input& input : plan.inputs)
+    if (input.recursion != nullptr) bytes += memory_of_plan(input.recursion->plan);
   for (const Operator& each : plan.operators) {
     bytes += sizeof(Operator) + each.types.size();
     if (const auto* map = std::get_if<op::Map>(&each.does))

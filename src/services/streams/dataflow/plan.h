@@ -231,14 +231,16 @@ struct Operator {
 };
 
 struct Plan;
+struct Recursion;
 
 /// What a plan reads of a relation.
 struct Input {
   /// The numbers are stored.
   enum class Part : uint8_t {
     rows = 0,
-    errors = 1,  // errors(name)
-    late = 2,    // late_rows(name)
+    errors = 1,     // errors(name)
+    late = 2,       // late_rows(name)
+    recursion = 3,  // a query of WITH RECURSIVE; it is never stored
   };
   RelationId relation = 0;
   Part part = Part::rows;
@@ -251,9 +253,15 @@ struct Input {
   Row prefix{};
   /// Likewise for the column after the prefix, where they are not null; then least <= greatest. They are not stored.
   Value least{}, greatest{};
-  /// Of Parquet files in a query that runs; it is not stored. The input's scan yields what this plan does for parts of
+  /// Instead of those two: the column after the prefix has one of these values, which ascend. They are not stored.
+  Row among{};
+  /// In a query that runs; it is not stored. The input's scan yields what this plan does for parts of
   /// the table. Its operators are a scan, any maps, and perhaps an aggregate or a top; each reads the one before.
   std::shared_ptr<const Plan> at_files{};
+  /// Of Part::recursion, whose `relation` tells the recursions of a statement apart. Null within that recursion's own
+  /// plan.
+  std::shared_ptr<const Recursion> recursion{};
+  bool is_of_own_recursion() const { return part == Part::recursion && recursion == nullptr; }
   bool operator==(const Input&) const = default;
 };
 
@@ -279,6 +287,12 @@ struct Plan {
   std::vector<Operator> operators;  // the last one yields the result
   std::vector<Closing> closings{};  // of a materialized view
   bool operator==(const Plan&) const = default;
+};
+
+/// Each row that the plan yields is a row of the recursion, and is then given to the plan's input of that recursion.
+struct Recursion {
+  Plan plan;
+  bool is_distinct = false;  // a row that equals an earlier one is dropped
 };
 
 inline constexpr size_t operators_max = 1000;

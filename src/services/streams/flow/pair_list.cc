@@ -18,20 +18,22 @@ void PairListWriter::add(BytesView key, std::optional<BytesView> value) {
 
 Bytes PairListWriter::take() { return std::exchange(*this, {}).list_; }
 
+Status PairListReader::next() {
+  const uint64_t shared = in_.varint();
+  const BytesView rest = in_.sized();
+  const uint64_t value_mark = in_.varint();
+  value_ = value_mark == 0 ? std::nullopt : std::optional(in_.raw(value_mark - 1));
+  if (in_.failed() || shared > key_.size()) return fail(ErrorCode::corrupt, "a list of pairs is malformed");
+  key_.resize(shared);
+  key_.append(rest);
+  return {};
+}
+
 Result<std::vector<OrderedMap::Change>> read_pair_list(BytesView list) {
   std::vector<OrderedMap::Change> pairs;
-  for (ByteReader in(list); !in.at_end();) {
-    const BytesView previous = pairs.empty() ? BytesView() : BytesView(pairs.back().key);
-    const uint64_t shared = in.varint();
-    const BytesView rest = in.sized();
-    const uint64_t value_mark = in.varint();
-    const BytesView value = in.raw(value_mark == 0 ? 0 : value_mark - 1);
-    if (in.failed() || shared > previous.size()) return fail(ErrorCode::corrupt, "a list of pairs is malformed");
-    OrderedMap::Change pair;
-    pair.key.reserve(shared + rest.size());
-    pair.key.append(previous.substr(0, shared)).append(rest);
-    if (value_mark != 0) pair.value = value;
-    pairs.push_back(std::move(pair));
+  for (PairListReader in(list); !in.at_end();) {
+    TRY_STATUS(in.next());
+    pairs.push_back({.key = Bytes(in.key()), .value = std::optional<Bytes>(in.value())});
   }
   return pairs;
 }

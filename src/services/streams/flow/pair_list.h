@@ -24,6 +24,23 @@ class PairListWriter {
   size_t unpacked_bytes_ = 0;
 };
 
+/// The list must outlive it.
+class PairListReader {
+ public:
+  explicit PairListReader(BytesView list) : in_(list) {}
+  bool at_end() const { return in_.at_end(); }
+  /// Moves to the next pair. Errors: corrupt.
+  Status next();
+  /// Valid until next().
+  BytesView key() const { return key_; }
+  std::optional<BytesView> value() const { return value_; }
+
+ private:
+  ByteReader in_;
+  Bytes key_;
+  std::optional<BytesView> value_;
+};
+
 /// Errors: corrupt.
 Result<std::vector<OrderedMap::Change>> read_pair_list(BytesView list);
 

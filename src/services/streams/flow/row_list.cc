@@ -1,6 +1,8 @@
 #include "services/streams/flow/row_list.h"
 
 #include "engine/base/assert.h"
+#include "services/streams/flow/layout.h"
+#include "services/streams/flow/pair_list.h"
 
 namespace asterism::streams {
 
@@ -62,6 +64,16 @@ Result<Change> read_stored_row(BytesView key, BytesView value, const std::vector
   if (in.at_end()) in = ByteReader(key);
   TRY(Row row, read_row(in, needed));
   return Change{.row = std::move(row), .weight = weight};
+}
+
+Result<Changes> read_stored_rows(BytesView pairs, const std::vector<bool>& needed) {
+  Changes rows;
+  for (PairListReader in(pairs); !in.at_end();) {
+    TRY_STATUS(in.next());
+    TRY(Change row, read_stored_row(in.key().substr(layout::row_prefix_bytes), in.value().value_or(""), needed));
+    rows.push_back(std::move(row));
+  }
+  return rows;
 }
 
 }  // namespace asterism::streams

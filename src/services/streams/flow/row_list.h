@@ -23,5 +23,7 @@ Bytes key_of_row(const Relation& relation, const Row& row);
 Bytes stored_value(uint64_t weight, BytesView encoded_row = {});
 /// The key is without its prefix. Errors: corrupt.
 Result<Change> read_stored_row(BytesView key, BytesView value, const std::vector<bool>& needed = {});
+/// Of a pair list of such keys, with their prefixes. Errors: corrupt.
+Result<Changes> read_stored_rows(BytesView pairs, const std::vector<bool>& needed = {});
 
 }  // namespace asterism::streams

@@ -48,7 +48,8 @@ std::unexpected<Error> led_elsewhere() { return fail(ErrorCode::not_leader, "the
 
 }  // namespace
 
-FlowLeaders::FlowLeaders(Flows& flows) : flows_(flows), tasks_(flows.context.executor) {
+FlowLeaders::FlowLeaders(Flows& flows, ComputeStatement compute)
+    : flows_(flows), pieces_(flows.context, cursors_, std::move(compute)), tasks_(flows.context.executor) {
   flows.context.member.rpc.handle(flow_leader_rpc, [this](RpcRequest call) { return serve(std::move(call)); });
 }
 
@@ -94,11 +95,11 @@ Task<Result<Bytes>> FlowLeaders::serve(RpcRequest call) {
   }
   if (request.flow() >= flow_count) co_return fail(ErrorCode::invalid_argument, "there is no flow {}", request.flow());
   if (!is_running_) co_return fail(ErrorCode::unavailable, "the flow's leader does not serve streams");
-  CO_TRY(const proto::Reply reply, co_await answer(request, call.deadline));
+  CO_TRY(const proto::Reply reply, co_await answer(request, call.from, call.deadline));
   co_return reply.SerializeAsString();
 }
 
-Task<Result<proto::Reply>> FlowLeaders::answer(proto::Request& request, Instant deadline) {
+Task<Result<proto::Reply>> FlowLeaders::answer(proto::Request& request, NodeId asker, Instant deadline) {
   const uint32_t flow = request.flow();
   CO_TRY_STATUS(co_await flows_.catalog.reach(request.catalog_version()));
   proto::Reply reply;
@@ -134,6 +135,16 @@ Task<Result<proto::Reply>> FlowLeaders::answer(proto::Request& request, Instant 
       for (const proto::Summary::Piece& piece : reply.summary().pieces()) summarized_records_ += piece.records();
       co_return reply;
     }
+    case proto::Request::kScan: {
+      CO_TRY(SqlResult<proto::ScanPiece> piece,
+             co_await pieces_.scan(std::move(*request.mutable_scan()), asker, deadline));
+      if (!piece) co_return refusal_for(piece.error());
+      *reply.mutable_piece() = std::move(*piece);
+      co_return reply;
+    }
+    case proto::Request::kCancelScans:
+      pieces_.cancel(request.cancel_scans());
+      co_return reply;
     case proto::Request::KIND_NOT_SET:
       break;
   }

@@ -1,6 +1,7 @@
 // A node's side of the flows that it leads: their runners, and the answers to proto::Request.
 #pragma once
 
+#include "services/streams/leader/pieces.h"
 #include "services/streams/leader/runner.h"
 
 namespace asterism::streams {
@@ -9,7 +10,7 @@ namespace asterism::streams {
 class FlowLeaders {
  public:
   /// The flows must outlive it.
-  explicit FlowLeaders(Flows& flows);
+  FlowLeaders(Flows& flows, ComputeStatement compute);
 
   /// Steps need the neighbours, so none is taken before.
   void start();
@@ -20,7 +21,7 @@ class FlowLeaders {
   void wake(uint32_t flow);
   Task<void> follow_metadata();
   Task<Result<Bytes>> serve(RpcRequest call);
-  Task<Result<proto::Reply>> answer(proto::Request& request, Instant deadline);
+  Task<Result<proto::Reply>> answer(proto::Request& request, NodeId asker, Instant deadline);
   Task<Status> reach_latest(uint32_t flow, Instant deadline);
   Task<Status> reach_whole_step(uint32_t flow, Instant deadline);
   Task<Result<proto::Reply>> report_when_exact(uint32_t flow, const proto::Request::Open& wanted, Instant deadline);
@@ -31,6 +32,7 @@ class FlowLeaders {
 
   Flows& flows_;
   Cursors cursors_{flows_};
+  PieceScanner pieces_;
   bool is_running_ = false;
   uint64_t summarized_records_ = 0;
   std::map<uint32_t, FlowRunner> runners_;

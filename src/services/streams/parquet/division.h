@@ -1,4 +1,4 @@
-// Divides a query into what runs at a table's files, and the rest. Pure.
+// Divides a query into what runs where a relation's rows are, such as at its files, and the rest. Pure.
 #pragma once
 
 #include "services/streams/dataflow/plan.h"

@@ -2,6 +2,7 @@
 
 #include <boost/json.hpp>
 
+#include "engine/base/hash.h"
 #include "engine/runtime/timeout.h"
 #include "front/service/json_router.h"
 #include "services/streams/catalog/changes.h"
@@ -40,14 +41,31 @@ json::object result_json(const session::StatementResult& result) {
   return object;
 }
 
-Task<Result<session::Outcome>> run_for(session::Context& sessions, const JsonCall& call, Duration limit) {
-  session::Identity identity{.role = call.sender, .from = call.request.from};
+/// The texts that run, by their senders and digests. An entry ends with its text's session.
+using RunningTexts = std::map<std::pair<std::string, std::string>, std::weak_ptr<SplitProgress>>;
+
+RunningTexts::key_type running_key(const JsonCall& call, std::string digest) {
+  return {call.sender ? call.sender->role() : "", std::move(digest)};
+}
+
+Task<Result<json::object>> progress_route(const RunningTexts& running, JsonCall& call) {
+  const auto found = running.find(running_key(call, call.text("digest")));
+  const std::shared_ptr<SplitProgress> progress = found != running.end() ? found->second.lock() : nullptr;
+  co_return json::object{{"done", progress ? progress->done : 0}, {"splits", progress ? progress->all : 0}};
+}
+
+Task<Result<session::Outcome>> run_for(session::Context& sessions, RunningTexts& running, const JsonCall& call,
+                                       Duration limit) {
+  session::Identity identity{
+      .role = call.sender, .from = call.request.from, .progress = std::make_shared<SplitProgress>()};
+  std::erase_if(running, [](const auto& each) { return each.second.expired(); });
+  running[running_key(call, std::to_string(xxh3(call.text("sql"))))] = identity.progress;
   if (call.sender) identity.user = call.sender->role();
   co_return co_await session::run_text(sessions, std::move(identity), call.text("sql"), call.number("rows", usual_rows),
                                        limit);
 }
 
-Task<Result<json::object>> query_route(session::Context& sessions, JsonCall& call) {
+Task<Result<json::object>> query_route(session::Context& sessions, RunningTexts& running, JsonCall& call) {
   const uint64_t seconds = call.number("seconds", usual_seconds);
   if (seconds == 0 || seconds > seconds_max)
     co_return fail(ErrorCode::invalid_argument, "seconds are 1 to {}", seconds_max);
@@ -57,7 +75,7 @@ Task<Result<json::object>> query_route(session::Context& sessions, JsonCall& cal
   // A text can have many statements.
   const Instant deadline = sessions.executor.now() + limit + seconds_max * 1s;
   CO_TRY(const session::Outcome outcome,
-         co_await with_timeout_unless(client_recheck, is_awaited, deadline, run_for(sessions, call, limit)));
+         co_await with_timeout_unless(client_recheck, is_awaited, deadline, run_for(sessions, running, call, limit)));
   json::object answer{{"results", json::array()}, {"notices", json::array()}, {"error", nullptr}};
   for (const session::StatementResult& result : outcome.results)
     answer["results"].get_array().push_back(result_json(result));
@@ -117,9 +135,12 @@ Task<Result<json::object>> relations_route(Database& database, JsonCall& call) {
 std::vector<ServiceRoute> stream_routes(HttpGuard& guard, session::Context& sessions) {
   using Type = JsonMember::Type;
   const JsonRouter router(guard);
+  const auto running = std::make_shared<RunningTexts>();
   return {router.route({.path = "/streams/query",
                         .members = {{"sql", Type::text}, {"rows", Type::number}, {"seconds", Type::number}}},
-                       [&sessions](JsonCall& call) { return query_route(sessions, call); }),
+                       [&sessions, running](JsonCall& call) { return query_route(sessions, *running, call); }),
+          router.route({.path = "/streams/progress", .members = {{"digest", Type::text}}},
+                       [running](JsonCall& call) { return progress_route(*running, call); }),
           router.route({.path = "/streams/relations"},
                        [&sessions](JsonCall& call) { return relations_route(sessions.database, call); })};
 }

@@ -5,9 +5,10 @@
 //   {"results": [{"columns": [{"name", "type"}], "rows": [[text or null]], "tag", "truncated"}], "notices": [REPORT],
 //    "error": REPORT or null}, where a REPORT is {"state", "message", "hint", "position"}.
 // The text is cancelled when the client closes its connection.
-// POST /streams/relations answers {"relations": [{"name", "kind", "columns", "reads": [name], "options",
-// "definition"}]} with those that the sender may read. Tables and materialized views also have the columns of
-// `asterism_views`.
+// POST /streams/progress {"digest"} answers {"done", "splits"} for the sender's text that runs on this node and has
+// that XXH3 as a decimal number: the splits of its scans so far. Both are 0 if there is none. POST /streams/relations
+// answers {"relations": [{"name", "kind", "columns", "reads": [name], "options", "definition"}]} with those that the
+// sender may read. Tables and materialized views also have the columns of `asterism_views`.
 #pragma once
 
 #include "front/service/service.h"

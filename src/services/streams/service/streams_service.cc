@@ -115,7 +115,7 @@ class StreamsService final : public Service, public UserPrograms {
       dynamic_cast<postgres_wire::MissingRelationHints*>(context_.neighbours.database_feeds);
   uint16_t port_ = 0;
   Flows flows_{context_};
-  FlowLeaders leaders_{flows_};
+  FlowLeaders leaders_{flows_, [this](auto work) { return session::compute(server_.sessions(), std::move(work)); }};
   FlowClient client_{flows_};
   ClusterDatabase database_{flows_, client_};
   LogKeeper log_keeper_{flows_, client_};

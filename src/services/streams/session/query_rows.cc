@@ -6,6 +6,7 @@
 #include "services/streams/dataflow/answer.h"
 #include "services/streams/flow/row_list.h"
 #include "services/streams/parquet/division.h"
+#include "services/streams/session/recursion_reader.h"
 #include "services/streams/session/system_relations.h"
 #include "services/streams/types/work_meter.h"
 
@@ -104,6 +105,8 @@ class QueryRows final : public RowSource {
   Task<SqlStatus> start(bool is_large) {
     std::vector<InputPage> pages;
     size_t bytes = 0;
+    // A recursion computes while it is read, so it needs a turn first, and must not run ahead of a LIMIT.
+    if (std::ranges::count(query_->plan.inputs, Input::Part::recursion, &Input::part) > 0) bytes = SIZE_MAX;
     while (!has_read_all() && bytes <= small_input_bytes_max) {
       CO_TRY(pages.emplace_back(), co_await read_page());
       bytes += sizeof(InputPage);
@@ -244,11 +247,12 @@ void order_inputs(const Relations& relations, const Plan& plan, std::vector<Open
       if (plan.inputs[input.place].relation == relation->id) input.is_source = true;
   }
   std::ranges::sort(inputs, {}, [&](const OpenInput& input) {
-    return std::tuple(input.is_source, plan.inputs[input.place].prefix.empty(), input.relation_rows, input.place);
+    const Input& read = plan.inputs[input.place];
+    return std::tuple(input.is_source, read.prefix.empty() && read.among.empty(), input.relation_rows, input.place);
   });
 }
 
-/// The same query, with as much of its work at Parquet files as can be.
+/// The same query, with as much of its work at the rows of these inputs as can be.
 Task<SqlResult<std::shared_ptr<const Query>>> divided_at_files(Context& context, std::shared_ptr<const Query> query,
                                                                std::vector<size_t> inputs) {
   const auto divided = std::make_shared<Query>();
@@ -271,6 +275,80 @@ std::vector<size_t> parquet_inputs(const Schema& schema, const Plan& plan) {
   return places;
 }
 
+/// Opens the inputs of a query, and those of its recursions, by one call of the database: so they share its snapshots.
+class InputOpener {
+ public:
+  InputOpener(Context& context, const Requester& requester, const Binding& binding, const WriteBuffer& buffer)
+      : context_(context), requester_(requester), binding_(binding), buffer_(buffer) {}
+
+  /// By Plan::inputs.
+  Task<SqlResult<RowReaders>> open(const Plan& plan) {
+    collect(plan);
+    if (reads_system_) CO_TRY_STATUS(co_await context_.database.sync());
+    schema_ = context_.database.schema(requester_);
+    if (!stored_.empty()) {
+      CO_TRY(stored_readers_, co_await context_.database.read(requester_, std::move(stored_)));
+    }
+    co_return co_await readers_of(plan);
+  }
+
+ private:
+  void collect(const Plan& plan) {
+    for (const Input& input : plan.inputs) {
+      if (input.recursion != nullptr) collect(input.recursion->plan);
+      reads_system_ |= is_system(input.relation);
+      if (input.part == Input::Part::recursion || is_system(input.relation)) continue;
+      Input& read = stored_.emplace_back(input);
+      if (!is_buffered(buffer_, input)) continue;
+      // The transaction's changes are matched with whole rows, and with all of the prefix.
+      read.needed.assign(input.needed.size(), true);
+      read.least = read.greatest = Null();
+    }
+  }
+
+  Task<SqlResult<RowReaders>> readers_of(const Plan& plan) {
+    RowReaders readers;
+    for (const Input& input : plan.inputs) {
+      std::unique_ptr<RowReader>& reader = readers.emplace_back();
+      if (input.recursion != nullptr) {
+        CO_TRY(RowReaders nested, co_await readers_of(input.recursion->plan));
+        reader = recursion_reader(context_, input.recursion, std::move(nested));
+      } else if (is_system(input.relation)) {
+        CO_TRY(reader, co_await read_system_relation(context_, requester_, binding_, input));
+      } else if (!input.is_of_own_recursion()) {
+        CO_TRY(reader, co_await as_transaction_sees(input, std::move(stored_readers_[next_stored_++])));
+      }
+    }
+    co_return readers;
+  }
+
+  Task<SqlResult<std::unique_ptr<RowReader>>> as_transaction_sees(const Input& input,
+                                                                  std::unique_ptr<RowReader> reader) {
+    const int64_t relation_rows = reader->relation_rows;
+    auto divided = std::move(reader->divided);
+    if (is_buffered(buffer_, input)) {
+      CO_TRY(reader, co_await buffer_.overlay(input, std::move(reader)));
+      divided = nullptr;
+    }
+    if (const Entry* table = schema_->find(input.relation);
+        table != nullptr && !table->relation->added_values.empty() && input.part == Input::Part::rows)
+      reader = std::make_unique<WideningReader>(table->relation, std::move(reader));
+    reader->relation_rows = relation_rows;
+    reader->divided = std::move(divided);
+    co_return reader;
+  }
+
+  Context& context_;
+  const Requester& requester_;
+  const Binding& binding_;
+  const WriteBuffer& buffer_;
+  std::vector<Input> stored_;
+  bool reads_system_ = false;
+  std::shared_ptr<const Schema> schema_;
+  RowReaders stored_readers_;
+  size_t next_stored_ = 0;
+};
+
 }  // namespace
 
 Task<SqlResult<std::unique_ptr<RowSource>>> open_query(Context& context, const Requester& requester,
@@ -280,42 +358,21 @@ Task<SqlResult<std::unique_ptr<RowSource>>> open_query(Context& context, const R
       !at_files.empty()) {
     CO_TRY(query, co_await divided_at_files(context, query, std::move(at_files)));
   }
-  const Plan& plan = query->plan;
-  std::vector<Input> stored;
-  for (const Input& input : plan.inputs) {
-    if (is_system(input.relation)) continue;
-    stored.push_back(input);
-    if (!is_buffered(buffer, input)) continue;
-    // The transaction's changes are matched with whole rows, and with all of the prefix.
-    stored.back().needed.assign(input.needed.size(), true);
-    stored.back().least = stored.back().greatest = Null();
-  }
-  if (stored.size() < plan.inputs.size()) CO_TRY_STATUS(co_await context.database.sync());
-  const std::shared_ptr<const Schema> schema = context.database.schema(requester);
-  RowReaders readers;
-  if (!stored.empty()) {
-    CO_TRY(readers, co_await context.database.read(requester, std::move(stored)));
-  }
-
+  InputOpener opener(context, requester, binding, buffer);
+  CO_TRY(RowReaders readers, co_await opener.open(query->plan));
   std::vector<OpenInput> inputs;
-  auto next_reader = readers.begin();
-  for (const Input& input : plan.inputs) {
-    std::unique_ptr<RowReader> reader;
-    if (is_system(input.relation)) {
-      CO_TRY(reader, co_await read_system_relation(context, requester, binding, input));
-    } else {
-      reader = std::move(*next_reader++);
-    }
-    const int64_t relation_rows = reader->relation_rows;
-    if (is_buffered(buffer, input)) {
-      CO_TRY(reader, co_await buffer.overlay(input, std::move(reader)));
-    }
-    if (const Entry* table = schema->find(input.relation);
-        table != nullptr && !table->relation->added_values.empty() && input.part == Input::Part::rows)
-      reader = std::make_unique<WideningReader>(table->relation, std::move(reader));
-    inputs.push_back({.place = inputs.size(), .relation_rows = relation_rows, .reader = std::move(reader)});
+  std::vector<size_t> large;
+  for (std::unique_ptr<RowReader>& reader : readers) {
+    if (reader->divided) large.push_back(inputs.size());
+    inputs.push_back({.place = inputs.size(), .relation_rows = reader->relation_rows, .reader = std::move(reader)});
   }
-  order_inputs(schema->by_name, plan, inputs);
+  if (!large.empty()) {
+    CO_TRY(query, co_await divided_at_files(context, query, large));
+  }
+  for (const size_t place : large)
+    if (const auto& part = query->plan.inputs[place].at_files)
+      inputs[place].reader = inputs[place].reader->divided(part);
+  order_inputs(context.database.schema(requester)->by_name, query->plan, inputs);
   auto rows = std::make_unique<QueryRows>(context, std::move(query), std::move(inputs));
   CO_TRY_STATUS(co_await rows->start(is_large));
   co_return std::move(rows);

@@ -63,9 +63,12 @@ Session::Session(Context& context, Client& client, Identity identity)
       client_(client),
       identity_(std::move(identity)),
       settings_(identity_.user, !identity_.role || identity_.role->rights().superuser),
-      requester_{.role = identity_.role, .notify = [this](const SqlError& notice) {
-                   if (settings_.shows(notice)) client_.notify(notice);
-                 }} {}
+      requester_{.role = identity_.role,
+                 .notify =
+                     [this](const SqlError& notice) {
+                       if (settings_.shows(notice)) client_.notify(notice);
+                     },
+                 .progress = identity_.progress} {}
 
 Transaction& Session::transaction() {
   if (!transaction_) transaction_.emplace(context_, settings_);

@@ -11,6 +11,7 @@ struct Identity {
   std::string user = "asterism", database = "asterism";
   int32_t process_id = 0;
   Address from{};
+  std::shared_ptr<SplitProgress> progress{};  // for Requester
 };
 
 /// One task at a time. The caller answers every error, its own too, with fail(). Destroying the session rolls its

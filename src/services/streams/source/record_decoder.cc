@@ -284,4 +284,16 @@ Changes without_late(const Entry& source, const Changes& rows, std::optional<int
   return timely;
 }
 
+void SourceRows::add(const Entry& source, const std::vector<bool>& needed, const RecordPage& page,
+                     std::span<const TopicAccess::Record> records) {
+  RecordDecoder::Decoded decoded = RecordDecoder(source, needed).decode(page, records);
+  if (source.definition.source().has_event_time()) {
+    const size_t count = decoded.rows.size();
+    decoded.rows = without_late(source, decoded.rows, latest_event_us);
+    late_rows += count - decoded.rows.size();
+  }
+  std::ranges::move(decoded.rows, std::back_inserter(rows));
+  std::ranges::move(decoded.errors, std::back_inserter(errors));
+}
+
 }  // namespace asterism::streams

@@ -67,4 +67,15 @@ class RecordDecoder {
 /// late.
 Changes without_late(const Entry& source, const Changes& rows, std::optional<int64_t>& latest_us);
 
+/// The rows that a query gets of one partition or file, and the number of records that it does not get.
+struct SourceRows {
+  /// The records are the page's next ones.
+  void add(const Entry& source, const std::vector<bool>& needed, const RecordPage& page,
+           std::span<const TopicAccess::Record> records);
+
+  Changes rows{}, errors{};
+  uint64_t late_rows = 0;
+  std::optional<int64_t> latest_event_us{};  // see without_late()
+};
+
 }  // namespace asterism::streams

@@ -91,6 +91,7 @@ SqlResult<Statement> bind_explain(Context& context, const Node& node, std::strin
   const Plan* plan = plan_of(bound);
   if (plan == nullptr) return unsupported(node, "EXPLAIN of this statement");
   std::map<RelationId, std::string> names;
+  for (const auto& used : context.uses) names[used->id] = used->name;
   std::vector<size_t> spread_inputs;
   for (size_t input = 0; input < plan->inputs.size(); ++input) {
     const auto relation = context.relation_with(plan->inputs[input].relation);

@@ -150,6 +150,10 @@ class PlanPrinter {
     if (marks_.contains(at)) lines.back() += marks_.at(at);
     if (std::ranges::count(plan_.closings, at, &Closing::place) > 0) lines.back() += ", frees what is closed";
     for (const uint32_t* source : source_fields(current)) print(*source, indent + 2);
+    const auto* scan = std::get_if<op::Scan>(&current.does);
+    if (scan == nullptr || plan_.inputs[scan->input].recursion == nullptr) return;
+    for (const std::string& nested : explain(plan_.inputs[scan->input].recursion->plan, names_, {}))
+      lines.push_back(std::string(indent + 2, ' ') + nested);
   }
 
   std::vector<std::string> lines;
@@ -161,11 +165,13 @@ class PlanPrinter {
     std::string name = named != names_.end() ? named->second : fmt::format("relation {}", input.relation);
     if (input.part == Input::Part::errors) name = fmt::format("errors({})", name);
     if (input.part == Input::Part::late) name = fmt::format("late_rows({})", name);
+    if (input.part == Input::Part::recursion) name = fmt::format("recursion {}", input.relation);
     std::vector<uint32_t> needed = places_from(0, input.needed.size());
     std::erase_if(needed, [&](uint32_t place) { return !input.needed[place]; });
     const std::string prefix = input.prefix.empty() ? "" : fmt::format(" by a prefix of {}", input.prefix.size());
     const std::string range = is_null(input.least) && is_null(input.greatest) ? "" : " in a range";
-    return "Scan " + name + labelled("reads", listed(needed, place_text)) + prefix + range;
+    const std::string among = input.among.empty() ? "" : fmt::format(" by {} keys", input.among.size());
+    return "Scan " + name + labelled("reads", listed(needed, place_text)) + prefix + range + among;
   }
 
   static std::string describe(const op::Timed& timed) {

@@ -9,23 +9,45 @@ namespace {
 /// Beyond it the passes neither compute constants nor copy expressions.
 constexpr size_t rewriting_bytes_max = 64 << 20;
 
+/// The column, if the expression is one or casts an integer column to another integer: they have the same values.
+const Expression* as_key_column(const Expression& tested, uint32_t place) {
+  const bool casts_integer = is_integer(tested.type) && is_call(tested, "cast") && is_integer(tested.arguments[0].type);
+  const Expression& column = casts_integer ? tested.arguments[0] : tested;
+  return column.kind == Kind::column && column.column == place ? &column : nullptr;
+}
+
+bool fits_key_column(const Expression& column, const Expression& other) {
+  if (other.kind != Kind::constant || is_null(other.value)) return false;
+  const bool are_integers = is_integer(column.type) && is_integer(other.type);
+  return are_integers ? is_in_range(column.type, std::get<int64_t>(other.value)) : column.type == other.type;
+}
+
 /// The constant, if the condition is `column name constant` or `constant mirrored column`.
 const Value* compared_constant(const Expression& condition, uint32_t place, std::string_view name,
                                std::string_view mirrored) {
   for (const size_t side : {0, 1}) {
     if (!is_call(condition, side == 0 ? name : mirrored)) continue;
-    const Expression* tested = &condition.arguments[side];
+    const Expression* column = as_key_column(condition.arguments[side], place);
     const Expression& other = condition.arguments[1 - side];
-    if (other.kind != Kind::constant || is_null(other.value)) continue;
-    // All integers have the same representation.
-    const bool are_integers = is_integer(tested->type) && is_integer(other.type);
-    if (are_integers && is_call(*tested, "cast") && is_integer(tested->arguments[0].type))
-      tested = tested->arguments.data();
-    const bool fits =
-        are_integers ? is_in_range(tested->type, std::get<int64_t>(other.value)) : tested->type == other.type;
-    if (tested->kind == Kind::column && tested->column == place && fits) return &other.value;
+    if (column != nullptr && fits_key_column(*column, other)) return &other.value;
   }
   return nullptr;
+}
+
+/// The values of the first condition `column IN (constants)`. None if there is no such list, or if it is long.
+Row values_listed(const Expressions& conditions, uint32_t place) {
+  constexpr size_t looked_up_values_max = 1000;
+  for (const Expression& condition : conditions) {
+    if (condition.kind != Kind::is_in || condition.arguments.size() > 1 + looked_up_values_max) continue;
+    const Expression* column = as_key_column(condition.arguments[0], place);
+    if (column == nullptr) continue;
+    Row values;
+    for (const Expression& item : std::span(condition.arguments).subspan(1))
+      if (fits_key_column(*column, item) && (values.empty() || compare(values.back(), item.value) != 0))
+        values.push_back(item.value);
+    return values;
+  }
+  return {};
 }
 
 /// The constant to which the condition ties the column, if it does.
@@ -101,8 +123,10 @@ void find_prefix(Plan& plan, const Relation& relation) {
     std::vector<uint32_t> key = relation.lookup_key.empty() ? relation.primary_key : relation.lookup_key;
     if (key.empty()) key = places_from(0, relation.columns.size());
     input.prefix = prefix_of(map->conditions, key);
+    if (input.prefix.size() == key.size()) continue;
+    input.among = values_listed(map->conditions, key[input.prefix.size()]);
     // Other services find rows only by equalities.
-    if (relation.lookup_key.empty() && input.prefix.size() < key.size())
+    if (relation.lookup_key.empty() && input.among.empty())
       find_range(map->conditions, key[input.prefix.size()], input);
   }
 }
