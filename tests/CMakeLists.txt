@@ -155,6 +155,7 @@ python_test(streams.clients 120 streams tests/streams --ignore tests/streams/tes
             --ignore tests/streams/test_large_statements.py --ignore tests/streams/test_feeds.py
             --ignore tests/streams/test_one_computer.py --ignore tests/streams/test_formats.py
             --ignore tests/streams/test_analytic_sql.py --ignore tests/streams/test_tpch.py
+            --ignore tests/streams/test_everyday_sql.py --ignore tests/streams/test_divided_queries.py
             --ignore tests/streams/test_definitions.py --ignore tests/streams/test_random_tables.py
             --ignore tests/streams/test_transactions.py --ignore tests/streams/test_transaction_faults.py
             --ignore tests/streams/test_changed_views.py --ignore tests/streams/test_spread_views.py
@@ -167,6 +168,7 @@ python_test(streams.random_parquet 600 streams tests/streams/test_random_parquet
 python_test(streams.windows 240 streams tests/streams/test_windows.py tests/streams/test_nexmark.py)
 python_test(streams.definitions 180 streams tests/streams/test_definitions.py)
 python_test(streams.analytic 120 streams tests/streams/test_analytic_sql.py tests/streams/test_tpch.py)
+python_test(streams.everyday 180 streams tests/streams/test_everyday_sql.py tests/streams/test_divided_queries.py)
 python_test(streams.formats 180 streams tests/streams/test_formats.py tests/streams/test_registry_formats.py)
 python_test(streams.feeds 150 streams tests/streams/test_feeds.py)
 python_test(streams.transactions 180 streams tests/streams/test_transactions.py)

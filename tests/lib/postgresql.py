@@ -3,10 +3,12 @@
 import contextlib
 import os
 import pathlib
+import re
 import shutil
 import signal
 import subprocess
 import tempfile
+import textwrap
 
 import psycopg
 
@@ -47,3 +49,22 @@ def postgresql(**more_settings):
         finally:
             server.send_signal(signal.SIGQUIT)
             server.wait()
+
+
+def outcome(connection, text):
+    """The columns and the rows as the server has written them, or the error's code."""
+    try:
+        result = connection.execute(text).pgresult
+    except psycopg.Error as error:
+        return error.sqlstate
+    columns = range(result.nfields)
+    return ([(result.fname(column), result.ftype(column)) for column in columns],
+            [[result.get_value(row, column) for column in columns] for row in range(result.ntuples)])
+
+
+def assert_same_outcomes(pair, lines):
+    """`lines` has a statement on each line. One that is indented further than the first continues a statement."""
+    texts = re.split(r"\n(?! )", textwrap.dedent(lines).strip())
+    outcomes = [(text, *(outcome(connection, text) for connection in pair)) for text in texts]
+    wrong = [f"{text}\n  ours:   {ours}\n  theirs: {theirs}" for text, ours, theirs in outcomes if ours != theirs]
+    assert not wrong, "\n".join(wrong)

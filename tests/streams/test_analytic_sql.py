@@ -4,14 +4,11 @@ import contextlib
 import datetime
 import decimal
 import random
-import re
-import textwrap
 import uuid
 
-import psycopg
 import pytest
 
-from postgresql import postgresql
+from postgresql import assert_same_outcomes, outcome, postgresql
 from views import Sql, produce
 
 TABLES = """
@@ -252,25 +249,6 @@ def pair(cluster):
         sql(TABLES)
         judge.execute(TABLES)
         yield sql.connection, judge
-
-
-def outcome(connection, text):
-    """The columns and the rows as the server has written them, or the error's code."""
-    try:
-        result = connection.execute(text).pgresult
-    except psycopg.Error as error:
-        return error.sqlstate
-    columns = range(result.nfields)
-    return ([(result.fname(column), result.ftype(column)) for column in columns],
-            [[result.get_value(row, column) for column in columns] for row in range(result.ntuples)])
-
-
-def assert_same_outcomes(pair, lines):
-    """`lines` has a statement on each line. One that is indented further than the first continues a statement."""
-    texts = re.split(r"\n(?! )", textwrap.dedent(lines).strip())
-    outcomes = [(text, *(outcome(connection, text) for connection in pair)) for text in texts]
-    wrong = [f"{text}\n  ours:   {ours}\n  theirs: {theirs}" for text, ours, theirs in outcomes if ours != theirs]
-    assert not wrong, "\n".join(wrong)
 
 
 @pytest.mark.parametrize("lines", [ARRAYS, SETS, AGGREGATES, WINDOWS], ids=["arrays", "sets", "aggregates", "windows"])

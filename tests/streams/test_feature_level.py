@@ -24,5 +24,11 @@ def test_only_definitions_need_the_level_of_arrays_and_window_functions(tmp_path
         for text in "CREATE TABLE u (a int[])", "CREATE MATERIALIZED VIEW w AS SELECT rank() OVER () FROM t":
             with pytest.raises(psycopg.Error, match="feature level 18"):
                 sql(text)
-        with pytest.raises(psycopg.Error, match="feature level 19"):
-            sql("CREATE MATERIALIZED VIEW w WITH (topic = 'w', format = 'avro') AS TABLE t")
+        for text in ["CREATE MATERIALIZED VIEW w WITH (topic = 'w', format = 'avro') AS TABLE t", "CREATE TABLE u (at time)",
+                     "CREATE VIEW w AS SELECT sin(n) FROM t"]:
+            with pytest.raises(psycopg.Error, match="feature level 19"):
+                sql(text)
+        sql("CREATE MATERIALIZED VIEW w AS SELECT n, count(*) FROM t GROUP BY ROLLUP (n)")
+        sql("INSERT INTO t SELECT generate_series(1, 30000)")
+        assert sql("SELECT count(sin(n)) FROM t") == [(30_001,)]
+        assert "leader" not in str(sql("EXPLAIN ANALYZE SELECT count(*) FROM t"))

@@ -10,4 +10,5 @@ asterism_folder(streams DEPENDS command formats LIBRARIES protobuf::libprotobuf-
                      sql/bind_session sql/explain sql/bind_alter sql/catalog_functions session/defining session/system_rows
                      catalog/draft database/draft_keeper database/log_keeper functions/catalog_texts types/described_types
                      source/found_columns sql/origins sql/time_bounds sql/time_plans parquet database/parquet_reader
+                     sql/bind_with sql/grouping_sets sql/bind_statistics sql/bind_arguments database/leader_readers
                 HOT cli/worker/scan_job cli/worker/vectors)

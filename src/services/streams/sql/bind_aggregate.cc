@@ -161,7 +161,7 @@ SqlResult<AggregateCall> bind_aggregate_call(Block& block, const Node& call, std
   AggregateCall aggregate{.is_distinct = static_cast<bool>(call["agg_distinct"])};
   if (kind != CallKind::count || !call["agg_star"]) {
     aggregate.kind = kind;
-    TRY(const Expressions arguments, bind_list(block, call["args"]));
+    TRY(const Expressions arguments, bind_arguments(block, call, name));
     TRY_STATUS(bind_aggregate_order(block, call, aggregate));
     TRY_STATUS(take_arguments(block.context, name, arguments, aggregate));
     if (aggregate.is_distinct) TRY_STATUS(order_by_arguments(block.context, arguments, aggregate));
@@ -171,31 +171,55 @@ SqlResult<AggregateCall> bind_aggregate_call(Block& block, const Node& call, std
     aggregate.directions.clear();
   }
   for (Expression& key : aggregate.order) key = comparable(std::move(key));
-  if (call["agg_filter"]) {
-    const Clause outside =
-        std::exchange(block.clause, {.name = "FILTER", .allows_aggregates = static_cast<bool>(call["over"])});
-    TRY(aggregate.filter, bind_condition(block, call["agg_filter"], "FILTER"));
-    block.clause = outside;
-  }
+  TRY_STATUS(bind_aggregate_filter(block, call, aggregate));
   return aggregate;
 }
 
-SqlResult<Expression> bind_aggregate(Block& block, const Node& call, std::string_view name) {
+SqlStatus bind_aggregate_filter(Block& block, const Node& call, AggregateCall& aggregate) {
+  if (!call["agg_filter"]) return {};
+  const Clause outside =
+      std::exchange(block.clause, {.name = "FILTER", .allows_aggregates = static_cast<bool>(call["over"])});
+  TRY(aggregate.filter, bind_condition(block, call["agg_filter"], "FILTER"));
+  block.clause = outside;
+  return {};
+}
+
+SqlResult<Clause> aggregate_arguments_clause(const Block& block) {
   if (block.clause.name == aggregate_clause)
     return sql_error(sqlstate::grouping_error, "aggregate function calls cannot be nested");
   if (!block.clause.allows_aggregates)
     return sql_error(sqlstate::grouping_error, "aggregate functions are not allowed in {}", block.clause.name);
-  const Clause outside = std::exchange(block.clause, {.name = aggregate_clause});
+  return Clause{.name = aggregate_clause};
+}
+
+SqlResult<Expression> bind_aggregate(Block& block, const Node& call, std::string_view name) {
+  TRY(const Clause inside, aggregate_arguments_clause(block));
+  const Clause outside = std::exchange(block.clause, inside);
   TRY(AggregateCall aggregate, bind_aggregate_call(block, call, name));
   block.clause = outside;
+  return add_aggregate(block, std::move(aggregate));
+}
 
+SqlResult<Expression> bind_grouping(Block& block, const Node& node) {
+  constexpr size_t grouping_arguments_max = 31;
+  TRY(const Clause inside, aggregate_arguments_clause(block));
+  const Clause outside = std::exchange(block.clause, inside);
+  TRY(Expressions arguments, bind_list(block, node["args"]));
+  block.clause = outside;
+  if (arguments.size() > grouping_arguments_max)
+    return sql_error(sqlstate::too_many_arguments, "GROUPING must have fewer than 32 arguments");
+  TRY(const size_t index, index_among(block.groupings, std::move(arguments)));
+  return placeholder(Slot::grouping, index, Type::int4);
+}
+
+SqlResult<Expression> add_aggregate(Block& block, AggregateCall aggregate) {
   Expressions operands;
   aggregate.over(operands);
   const auto reads = [&](Slot slot) {
     return std::ranges::any_of(operands, [&](const Expression& operand) { return refers_to(operand, slot); });
   };
   // In SQL such an aggregate belongs to the outer query.
-  if (reads(Slot::outer) && !reads(Slot::column)) return unsupported(call, "an aggregate of an outer query's columns");
+  if (reads(Slot::outer) && !reads(Slot::column)) return unsupported({}, "an aggregate of an outer query's columns");
   const Type type = *result_type(aggregate.kind, aggregate.argument ? aggregate.argument->type : Type::unknown);
   TRY(const size_t index, index_among(block.aggregates, std::move(aggregate)));
   return placeholder(Slot::aggregate, index, type);

@@ -183,6 +183,7 @@ SqlResult<Expression> bind_by_kind(Block& block, const Node& node) {
       {"SubLink", bind_subquery},
       {"A_ArrayExpr", bind_array},
       {"A_Indirection", bind_indirection},
+      {"GroupingFunc", bind_grouping},
   };
   const std::string_view kind = node.kind();
   if (kind == "A_Const") return bind_constant(node);
@@ -192,10 +193,9 @@ SqlResult<Expression> bind_by_kind(Block& block, const Node& node) {
     if (kind == name) return binder(block, node);
 
   if (kind == "SetToDefault") return sql_error(sqlstate::syntax_error, "DEFAULT is not allowed in this context");
-  if (kind == "RowExpr") return unsupported(node, "a row outside a comparison");
+  if (kind == "RowExpr")
+    return unsupported(node, "a row outside a comparison, count() and the functions that make JSON");
   if (kind == "NamedArgExpr") return unsupported(node, "a named argument");
-  if (kind == "GroupingSet" || kind == "GroupingFunc")
-    return unsupported(node, "GROUPING SETS, ROLLUP or CUBE", attach_hint);
   return unsupported(node, fmt::format("an expression of the kind {}", kind));
 }
 

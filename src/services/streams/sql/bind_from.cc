@@ -46,7 +46,8 @@ SqlResult<Source> joined_names(const Graph& graph, Source left, Source right) {
 }
 
 SqlResult<Source> cross_join(Graph& graph, Source left, Source right) {
-  const uint32_t rows = right.lateral ? *right.lateral : graph.join({.left = left.rows, .right = right.rows});
+  const uint32_t rows =
+      right.lateral ? *right.lateral : graph.join({.left = left.rows, .right = right.rows, .conditions = right.ties});
   TRY(Source product, joined_names(graph, std::move(left), std::move(right)));
   product.rows = rows;
   return product;
@@ -90,8 +91,10 @@ class JoinBinder {
   SqlResult<Source> bind_sides(Source left, Source right, const std::optional<AsOf>& as_of, bool looks_up) {
     Graph& graph = block_.context.graph;
     left_count_ = left.scope.fields.size();
-    op::Join join{.left = left.rows, .right = right.rows, .looks_up = looks_up};
+    op::Join join{.left = left.rows, .right = right.rows, .conditions = std::move(right.ties), .looks_up = looks_up};
     const std::optional<uint32_t> lateral = right.lateral;
+    for (Range& range : left.scope.ranges) range.may_be_absent |= type_ == "JOIN_RIGHT" || type_ == "JOIN_FULL";
+    for (Range& range : right.scope.ranges) range.may_be_absent |= type_ == "JOIN_LEFT" || type_ == "JOIN_FULL";
     TRY(Source both, joined_names(graph, std::move(left), std::move(right)));
     block_.scope = std::move(both.scope);
     block_.clause = {.name = type_ == "JOIN_INNER" ? "JOIN/ON" : "the condition of an outer join",
@@ -111,7 +114,8 @@ class JoinBinder {
       return unsupported(node_["quals"], "a condition in the left join of a function that reads the left side",
                          "Join it ON true.");
     const bool is_correlated = !block_.outer_values.empty();
-    if (block_.subqueries.empty() && !is_correlated && !lateral) join.conditions = std::exchange(conditions_, {});
+    if (block_.subqueries.empty() && !is_correlated && !lateral)
+      append_all(join.conditions, std::exchange(conditions_, {}));
     const uint32_t joined = lateral                 ? *lateral
                             : type_ == "JOIN_INNER" ? graph.join(join)
                                                     : add_outer_join(graph, type_, std::move(join));
@@ -224,14 +228,38 @@ bool extends_left_side(const Node& join) {
   return (type == "JOIN_INNER" || type == "JOIN_LEFT") && !join["alias"];
 }
 
-/// Whether the item has a function that can read the earlier items of its FROM clause.
+/// Whether the item can read the items before it.
+bool is_lateral_item(const Node& item) {
+  return is_set_item(item) || (item.kind() == "RangeSubselect" && item["lateral"]);
+}
+
+/// The subquery is computed once for each distinct combination of the values that it reads of `left`.
+SqlResult<Source> bind_lateral_subquery(Context& context, const Node& item, Enclosing enclosing, const Source& left) {
+  const auto block = std::make_unique<Block>(context, enclosing.uncorrelated(), left.scope);
+  TRY(Rows rows, bind_query(context, item["subquery"], {.block = block.get(), .use = Enclosing::Use::value}));
+  TRY(Source source, with_alias({.rows = rows.at, .name = {}, .columns = std::move(rows.columns)}, item["alias"]));
+  Graph& graph = context.graph;
+  fill_domain_from(graph, left.rows, rows.correlation);
+  size_t place = graph.width(left.rows) + graph.width(rows.at) - rows.correlation.values.size();
+  for (const Expression& value : rows.correlation.values)
+    source.ties.push_back(not_distinct(value, column_at(place++, value.type)));
+  return source;
+}
+
+SqlResult<Source> bind_lateral_item(Context& context, const Node& item, Enclosing enclosing, const Source& left,
+                                    bool keeps_left) {
+  if (is_set_item(item)) return bind_set_item(context, item, enclosing, &left, keeps_left);
+  return bind_lateral_subquery(context, item, enclosing, left);
+}
+
+/// Whether the item has a function or a subquery that can read the earlier items of its FROM clause.
 bool may_read_earlier_items(Node item) {
-  bool has_function = false;
+  bool has_lateral = false;
   for (; item.kind() == "JoinExpr"; item = item["larg"]) {
-    if (!extends_left_side(item)) return has_function;
-    has_function = has_function || is_set_item(item["rarg"]);
+    if (!extends_left_side(item)) return has_lateral;
+    has_lateral = has_lateral || is_lateral_item(item["rarg"]);
   }
-  return has_function || is_set_item(item);
+  return has_lateral || is_lateral_item(item);
 }
 
 SqlResult<Source> bind_join(Context& context, const Node& join, Enclosing enclosing, const Source* earlier);
@@ -239,8 +267,8 @@ SqlResult<Source> bind_join(Context& context, const Node& join, Enclosing enclos
 /// The result's rows begin with the columns of the earlier items, but it has none of their names.
 SqlResult<Source> bind_behind(Context& context, const Node& item, Enclosing enclosing, const Source& earlier) {
   if (item.kind() == "JoinExpr" && extends_left_side(item)) return bind_join(context, item, enclosing, &earlier);
-  TRY(Source next,
-      is_set_item(item) ? bind_set_item(context, item, enclosing, &earlier) : bind_from_item(context, item, enclosing));
+  TRY(Source next, is_lateral_item(item) ? bind_lateral_item(context, item, enclosing, earlier, false)
+                                         : bind_from_item(context, item, enclosing));
   return cross_join(context.graph, {.rows = earlier.rows}, std::move(next));
 }
 
@@ -276,11 +304,11 @@ SqlResult<Source> bind_join(Context& context, const Node& join, Enclosing enclos
     right = as_of->versions;
   } else if (looked_up) {
     right = std::move(*looked_up);
-  } else if (is_set_item(join["rarg"]) && (is_inner || join["jointype"].text() == "JOIN_LEFT")) {
+  } else if (is_lateral_item(join["rarg"]) && (is_inner || join["jointype"].text() == "JOIN_LEFT")) {
     TRY(Source visible,
         side_by_side({.scope = earlier != nullptr ? earlier->scope : Scope()}, {.scope = left.scope}, 0));
     visible.rows = left.rows;
-    TRY(right, bind_set_item(context, join["rarg"], for_left, &visible, !is_inner));
+    TRY(right, bind_lateral_item(context, join["rarg"], for_left, visible, !is_inner));
   } else {
     TRY(right, bind_from_item(context, join["rarg"], for_rest));
   }
@@ -288,33 +316,45 @@ SqlResult<Source> bind_join(Context& context, const Node& join, Enclosing enclos
       ->bind_sides(std::move(left), std::move(right), as_of, looks_up);
 }
 
-SqlResult<Table> bind_table_item(Context& context, const Node& item, Enclosing enclosing) {
+SqlResult<Table> bind_table_item(Context& context, const Node& item) {
   if (item.kind() == "RangeFunction") return bind_table_function(context, item);
-  if (item.kind() == "RangeVar") {
-    if (item["catalogname"]) TRY_STATUS(context.find(item));
-    return located(item, bind_table(context, item["schemaname"].text(), item["relname"].text()));
-  }
-  if (item.kind() != "RangeSubselect") return unsupported(item, "TABLESAMPLE or XMLTABLE");
-  if (item["lateral"]) return unsupported(item, "a LATERAL subquery", attach_hint);
-  TRY(Rows rows, bind_query(context, item["subquery"], enclosing.uncorrelated()));
-  return Table{
+  if (item.kind() != "RangeVar") return unsupported(item, "TABLESAMPLE or XMLTABLE");
+  if (item["catalogname"]) TRY_STATUS(context.find(item));
+  return located(item, bind_table(context, item["schemaname"].text(), item["relname"].text()));
+}
+
+SqlResult<Source> bind_subquery_item(Context& context, const Node& item, Enclosing enclosing) {
+  TRY(Rows rows, bind_query(context, item["subquery"], enclosing.for_table()));
+  Table table{
       .rows = rows.at, .name = {}, .columns = std::move(rows.columns), .order = rows.order, .arrival = rows.arrival};
+  TRY(Source source, with_alias(std::move(table), item["alias"]));
+  const Correlation& outer = rows.correlation;
+  const auto first = static_cast<uint32_t>(context.graph.width(rows.at) - outer.values.size());
+  if (!outer.values.empty()) source.outer.push_back({.domain = outer.domain, .first = first, .values = outer.values});
+  return source;
 }
 
 SqlResult<Source> bind_from_item(Context& context, const Node& item, Enclosing enclosing) {
   TRY_STATUS(context.check_size());
   if (item.kind() == "JoinExpr") return bind_join(context, item, enclosing, nullptr);
+  if (item.kind() == "RangeSubselect") return bind_subquery_item(context, item, enclosing);
   if (is_set_item(item)) return bind_set_item(context, item, enclosing, nullptr);
-  TRY(Table table, bind_table_item(context, item, enclosing));
+  TRY(Table table, bind_table_item(context, item));
   return with_alias(std::move(table), item["alias"]);
 }
 
 }  // namespace
 
 SqlResult<Table> bind_table(Context& context, std::string_view schema, std::string_view name) {
-  for (auto table = context.common_tables.rbegin(); schema.empty() && table != context.common_tables.rend(); ++table)
-    if (table->name == name)
-      return Table{.rows = table->rows, .name = table->name, .columns = table->columns, .order = table->order};
+  for (auto table = context.common_tables.rbegin(); schema.empty() && table != context.common_tables.rend(); ++table) {
+    if (table->name != name) continue;
+    if (!table->is_bound)
+      return sql_error(sqlstate::invalid_recursion,
+                       "WITH query \"{}\" can be read only behind its definition, and in the second term of its UNION",
+                       name);
+    ++table->reads;
+    return Table{.rows = table->rows, .name = table->name, .columns = table->columns, .order = table->order};
+  }
   TRY(const std::shared_ptr<const Relation> relation, context.find(schema, name));
   context.note_use(relation);
   return Table{.rows = context.rows_of(relation),

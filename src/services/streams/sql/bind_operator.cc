@@ -24,6 +24,22 @@ SqlResult<Expression> compare_copies(Context& context, std::string_view name, co
   return apply_comparison(context, name, std::move(first), std::move(second));
 }
 
+/// The first pair that is not known to be equal decides.
+SqlResult<Expression> order_rows(Context& context, std::string_view name, const Expressions& left,
+                                 const Expressions& right) {
+  Expressions arms;
+  for (size_t i = 0; i < left.size(); ++i) {
+    if (i + 1 < left.size()) {
+      TRY(Expression equal, compare_copies(context, "=", left[i], right[i]));
+      arms.push_back(negated(not_distinct(std::move(equal), truth(true))));
+    }
+    TRY(arms.emplace_back(), compare_copies(context, name, left[i], right[i]));
+  }
+  // It follows from the rest, and gives the scan of a key its range.
+  TRY(Expression bound, compare_copies(context, name[0] == '<' ? "<=" : ">=", left[0], right[0]));
+  return connected(Kind::all, list_of(std::move(bound), compound(Kind::choice, Type::boolean, std::move(arms))));
+}
+
 SqlResult<Expression> bind_plain_operator(Block& block, const Node& node, std::string_view name) {
   if (node["lexpr"].kind() == "RowExpr" && node["rexpr"].kind() == "RowExpr") {
     TRY(Expressions left, bind_row(block, node["lexpr"]));
@@ -121,7 +137,7 @@ SqlResult<Expression> is_among_constants(Context& context, Expression value, Exp
 SqlResult<Expression> bind_operator(Block& block, const Node& node) {
   const std::string_view kind = node["kind"].text();
   TRY(const std::string_view name, built_in_name(node["name"]));
-  if (kind == "AEXPR_OP" || kind == "AEXPR_LIKE" || kind == "AEXPR_ILIKE")
+  if (kind == "AEXPR_OP" || kind == "AEXPR_LIKE" || kind == "AEXPR_ILIKE" || kind == "AEXPR_SIMILAR")
     return bind_plain_operator(block, node, name);
   if (kind == "AEXPR_OP_ANY" || kind == "AEXPR_OP_ALL")
     return bind_quantified(block, node, name, kind.ends_with("ALL"));
@@ -131,7 +147,7 @@ SqlResult<Expression> bind_operator(Block& block, const Node& node) {
   if (kind == "AEXPR_IN") return name == "=" ? bind_in(block, node) : opposite(bind_in(block, node));
   if (kind.starts_with("AEXPR_BETWEEN")) return bind_between(block, node, kind.ends_with("SYM"));
   if (kind.starts_with("AEXPR_NOT_BETWEEN")) return opposite(bind_between(block, node, kind.ends_with("SYM")));
-  return unsupported(node, "SIMILAR TO", "Use LIKE or a regular expression.");
+  return unsupported(node, fmt::format("an operator of the kind {}", kind));
 }
 
 SqlResult<Expressions> bind_row(Block& block, const Node& node) {
@@ -142,8 +158,10 @@ SqlResult<Expressions> bind_row(Block& block, const Node& node) {
 
 SqlResult<Expression> compare_rows(Context& context, std::string_view name, Expressions left, Expressions right) {
   TRY_STATUS(check_row_sizes(left, right));
+  const bool is_order = name == "<" || name == "<=" || name == ">" || name == ">=";
+  if (left.size() > 1 && is_order) return order_rows(context, name, left, right);
   if (left.empty() || (left.size() > 1 && name != "=" && name != "<>"))
-    return sql_error(sqlstate::feature_not_supported, "this comparison of rows is not supported: only = and <> are");
+    return sql_error(sqlstate::feature_not_supported, "this comparison of rows is not supported");
   Expressions tests;
   for (size_t i = 0; i < left.size(); ++i) {
     TRY(tests.emplace_back(), apply_comparison(context, name, std::move(left[i]), std::move(right[i])));

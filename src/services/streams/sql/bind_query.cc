@@ -1,6 +1,5 @@
-// Binds what is built from SELECTs: WITH, VALUES, set operations and subqueries.
+// Binds what is built from SELECTs: VALUES, set operations and subqueries.
 #include "services/streams/sql/binder.h"
-#include "services/streams/sql/pipeline.h"
 #include "services/streams/types/array.h"
 
 namespace asterism::streams::sql {
@@ -8,7 +7,9 @@ namespace asterism::streams::sql {
 namespace {
 
 SqlResult<Rows> bind_values(Context& context, const Node& select, Enclosing enclosing) {
-  Block block{.context = context, .enclosing = enclosing.uncorrelated(), .clause = {.name = "VALUES"}};
+  const bool is_sorted = select["sortClause"] || select["limitCount"] || select["limitOffset"];
+  Block block{
+      .context = context, .enclosing = is_sorted ? enclosing.uncorrelated() : enclosing, .clause = {.name = "VALUES"}};
   const std::vector<Node> lists = select["valuesLists"].items();
   std::vector<Expressions> by_column(lists[0].items().size());
   if (by_column.size() > columns_max)
@@ -25,6 +26,7 @@ SqlResult<Rows> bind_values(Context& context, const Node& select, Enclosing encl
     rows.columns.push_back({.name = fmt::format("column{}", rows.columns.size() + 1), .type = type});
   }
   ValuesBuilder builder(block, types_of(rows.columns));
+  if (!block.outer_values.empty()) builder.correlate(rows.correlation);
   for (size_t i = 0; i < lists.size(); ++i) {
     Expressions row;
     for (Expressions& values : by_column) row.push_back(std::move(values[i]));
@@ -46,36 +48,6 @@ uint32_t compare_sides(Graph& graph, uint32_t both, bool is_intersection) {
   Expressions conditions =
       is_intersection ? list_of(any_is_right, negated(all_are_right)) : list_of(negated(any_is_right));
   return graph.select(graph.filter(groups, std::move(conditions)), places_from(0, width));
-}
-
-SqlResult<Rows> combine_sides(Context& context, const Node& select, const Rows& left, const Rows& right) {
-  const std::string_view name = select["op"].text().substr(std::string_view("SETOP_").size());
-  if (name != "UNION" && select["all"]) return unsupported(select, fmt::format("{} ALL", name), attach_hint);
-  if (left.columns.size() != right.columns.size())
-    return sql_error(sqlstate::syntax_error, "each {} query must have the same number of columns", name);
-  Rows rows;
-  Expressions left_values, right_values;
-  for (size_t i = 0; i < left.columns.size(); ++i) {
-    Expressions pair = list_of(left.output(i), right.output(i));
-    TRY(const Type type, unify(context, pair, name));
-    rows.columns.push_back({.name = left.columns[i].name, .type = type});
-    left_values.push_back(std::move(pair[0]));
-    right_values.push_back(std::move(pair[1]));
-  }
-  if (name != "UNION") {
-    left_values.push_back(truth(false));
-    right_values.push_back(truth(true));
-  }
-  Graph& graph = context.graph;
-  const auto converted = [&](uint32_t side, Expressions values) {
-    return values == graph.columns(side) ? side : graph.map(side, {}, std::move(values));
-  };
-  rows.at = graph.unite({converted(left.at, std::move(left_values)), converted(right.at, std::move(right_values))});
-  if (name != "UNION")
-    rows.at = compare_sides(graph, rows.at, name == "INTERSECT");
-  else if (!select["all"])
-    rows.at = graph.distinct(rows.at);
-  return rows;
 }
 
 bool is_bare_set_operation(const Node& select) {
@@ -133,23 +105,34 @@ SqlResult<Rows> bind_query(Context& context, const Node& select, Enclosing enclo
   return rows;
 }
 
-SqlStatus bind_with(Context& context, const Node& clause, Enclosing enclosing) {
-  if (clause["recursive"]) return unsupported(clause, "WITH RECURSIVE", attach_hint);
-  const size_t outer_tables = context.common_tables.size();
-  for (const Node& item : clause["ctes"].items()) {
-    TRY_STATUS(item.expect_only({"ctename", "aliascolnames", "ctematerialized", "ctequery"}));
-    const std::string name(item["ctename"].text());
-    if (std::ranges::count(std::span(context.common_tables).subspan(outer_tables), name, &CommonTable::name) > 0)
-      return error_at(item,
-                      sql_error(sqlstate::duplicate_alias, "WITH query name \"{}\" specified more than once", name));
-    if (item["ctequery"].kind() != "SelectStmt") return unsupported(item, "a statement that writes in WITH");
-    TRY(Rows rows, bind_query(context, item["ctequery"], enclosing.uncorrelated()));
-    TRY_STATUS(
-        located(item, rename_columns(rows.columns, item["aliascolnames"], fmt::format("WITH query \"{}\"", name))));
-    context.common_tables.push_back(
-        {.name = name, .rows = rows.at, .columns = std::move(rows.columns), .order = rows.order});
+SqlResult<Rows> combine_sides(Context& context, const Node& select, const Rows& left, const Rows& right) {
+  const std::string_view name = select["op"].text().substr(std::string_view("SETOP_").size());
+  if (left.columns.size() != right.columns.size())
+    return sql_error(sqlstate::syntax_error, "each {} query must have the same number of columns", name);
+  Rows rows;
+  Expressions left_values, right_values;
+  for (size_t i = 0; i < left.columns.size(); ++i) {
+    Expressions pair = list_of(left.output(i), right.output(i));
+    TRY(const Type type, unify(context, pair, name));
+    rows.columns.push_back({.name = left.columns[i].name, .type = type});
+    left_values.push_back(std::move(pair[0]));
+    right_values.push_back(std::move(pair[1]));
   }
-  return {};
+  Graph& graph = context.graph;
+  const auto converted = [&](uint32_t side, Expressions values, bool is_right) {
+    if (values != graph.columns(side)) side = graph.map(side, {}, std::move(values));
+    if (name == "UNION") return side;
+    // Each copy of a row gets a number, and then counts as a row of its own.
+    if (select["all"])
+      side = graph.top({.from = side, .partition = places_from(0, graph.width(side)), .is_numbered = true});
+    return graph.extend(side, list_of(truth(is_right)));
+  };
+  rows.at = graph.unite(
+      {converted(left.at, std::move(left_values), false), converted(right.at, std::move(right_values), true)});
+  if (name != "UNION") rows.at = compare_sides(graph, rows.at, name == "INTERSECT");
+  if (name == "UNION" && !select["all"]) rows.at = graph.distinct(rows.at);
+  rows.at = graph.select(rows.at, places_from(0, rows.columns.size()));
+  return rows;
 }
 
 SqlResult<Expression> bind_subquery(Block& block, const Node& link) {
@@ -181,10 +164,14 @@ SqlResult<Expression> bind_subquery(Block& block, const Node& link) {
   return is_all ? negated(std::move(value)) : std::move(value);
 }
 
+void ValuesBuilder::correlate(Correlation& correlation) {
+  correlated_.emplace(block_, block_.context.graph.unit()).correlate(correlation);
+}
+
 SqlStatus ValuesBuilder::add(Expressions row) {
   Context& context = block_.context;
-  if (std::ranges::any_of(row, has_columns)) {
-    Pipeline pipeline(block_, context.graph.unit());
+  if (correlated_ || std::ranges::any_of(row, has_columns)) {
+    Pipeline pipeline = correlated_ ? *correlated_ : Pipeline(block_, context.graph.unit());
     TRY_STATUS(pipeline.project(std::move(row)));
     computed_rows_.push_back(pipeline.rows());
     return {};

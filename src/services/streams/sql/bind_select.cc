@@ -1,6 +1,6 @@
 // Binds the clauses of one SELECT.
 #include "services/streams/sql/binder.h"
-#include "services/streams/sql/pipeline.h"
+#include "services/streams/sql/grouping_sets.h"
 #include "services/streams/types/array.h"
 
 namespace asterism::streams::sql {
@@ -45,7 +45,7 @@ class SelectBinder {
     TRY_STATUS(bind_distinct());
     TRY_STATUS(make_order_comparable());
     block_.clause = {.name = "GROUP BY", .allows_sets = true};
-    for (const Node& item : select_["groupClause"].items()) TRY_STATUS(bind_key(item));
+    TRY(grouping_sets_, bind_grouping_sets(select_, [this](const Node& item) { return bind_key(item); }));
     TRY_STATUS(bind_limits());
     TRY_STATUS(keep_order_of_from());
     TRY_STATUS(keep_order_of_arrival());
@@ -136,6 +136,7 @@ class SelectBinder {
       TRY(Expression value, block_.context.budget.copy(outputs_.values[key.column]));
       TRY(key.column, place_among_outputs(comparable(std::move(value))));
     }
+    written_order_ = result_.order;
     return {};
   }
 
@@ -238,24 +239,20 @@ class SelectBinder {
     return {};
   }
 
-  SqlStatus bind_key(const Node& item) {
-    if (item.kind() == "RowExpr") {  // GROUP BY (a, b)
-      for (const Node& field : item["args"].items()) TRY_STATUS(bind_key(field));
-      return {};
-    }
-    if (item.kind() == "GroupingSet" && item["kind"].text() == "GROUPING_SET_EMPTY") return {};
+  SqlResult<uint32_t> bind_key(const Node& item) {
     TRY(const std::optional<uint32_t> named, named_output(item, "GROUP BY"));
     TRY(Expression key, named ? block_.context.budget.copy(outputs_.values[*named]) : bind_expression(block_, item));
     TRY(key, decided(block_.context, std::move(key)));
     TRY_STATUS(located(item, check_key(key)));
-    if (keys_.size() == columns_max) return too_many_outputs();
-    if (std::ranges::count(keys_, key) == 0) keys_.push_back(std::move(key));
-    return {};
+    const size_t place = std::ranges::find(keys_, key) - keys_.begin();
+    if (place == columns_max) return too_many_outputs();
+    if (place == keys_.size()) keys_.push_back(std::move(key));
+    return place;
   }
 
   /// An output that GROUP BY names was bound with the freedom of the select list.
   SqlStatus check_key(const Expression& key) {
-    if (refers_to(key, Slot::aggregate))
+    if (refers_to(key, Slot::aggregate) || refers_to(key, Slot::grouping))
       return sql_error(sqlstate::grouping_error, "aggregate functions are not allowed in GROUP BY");
     if (refers_to(key, Slot::window))
       return sql_error(sqlstate::windowing_error, "window functions are not allowed in GROUP BY");
@@ -269,15 +266,18 @@ class SelectBinder {
   }
 
   SqlStatus bind_limits() {
-    if (select_["limitOption"].text() == "LIMIT_OPTION_WITH_TIES")
-      return unsupported(select_["limitCount"], "WITH TIES");
     TRY(limit_, bind_count(block_.context, select_["limitCount"], "LIMIT"));
     TRY(const std::optional<uint64_t> offset, bind_count(block_.context, select_["limitOffset"], "OFFSET"));
     offset_ = offset.value_or(0);
+    if (has_ties() && offset_ > 0) return unsupported(select_["limitOffset"], "OFFSET together with WITH TIES");
     return {};
   }
 
-  bool is_grouped() const { return select_["groupClause"] || select_["havingClause"] || !block_.aggregates.empty(); }
+  bool has_ties() const { return select_["limitOption"].text() == "LIMIT_OPTION_WITH_TIES"; }
+
+  bool is_grouped() const {
+    return select_["groupClause"] || select_["havingClause"] || !block_.aggregates.empty() || !block_.groupings.empty();
+  }
 
   /// Whether this is the query of an EXISTS or IN that only its WHERE clause correlates.
   bool can_join_directly() const {
@@ -310,12 +310,14 @@ class SelectBinder {
     if (!block_.outer_values.empty()) pipeline.correlate(result_.correlation);
     for (const OuterColumns& columns : from_outer_) pipeline.fill_domain(columns);
     TRY_STATUS(pipeline.filter(std::move(where_)));
-    result_.has_one_row_at_most = limit_ == 1 || (is_grouped() && keys_.empty() && block_.sets.empty());
+    result_.has_one_row_at_most = (limit_ == 1 && !has_ties()) ||
+                                  (is_grouped() && keys_.empty() && grouping_sets_.size() == 1 && block_.sets.empty());
+    result_.combines_rows = is_grouped() || !block_.windows.empty() || !distinct_on_.empty() || limit_ || offset_ > 0;
     if (is_grouped()) {
       std::vector<Expression*> later;
       for (Expression& value : outputs_.values) later.push_back(&value);
       for (Expression& condition : having_) later.push_back(&condition);
-      TRY_STATUS(pipeline.group(std::move(keys_), later));
+      TRY_STATUS(pipeline.group(std::move(keys_), std::move(grouping_sets_), later));
       TRY_STATUS(pipeline.filter(std::move(having_)));
     }
     TRY_STATUS(pipeline.compute_windows());
@@ -323,7 +325,9 @@ class SelectBinder {
     TRY_STATUS(pipeline.project(std::move(outputs_.values)));
     if (is_distinct_) pipeline.drop_duplicates();
     if (!distinct_on_.empty()) pipeline.keep_top({.partition = distinct_on_, .order = result_.order, .limit = 1});
-    if (limit_ || offset_ > 0)
+    if (limit_ && has_ties())
+      TRY_STATUS(pipeline.keep_ranks(written_order_, *limit_));
+    else if (limit_ || offset_ > 0)
       pipeline.keep_top(
           {.order = result_.order.empty() ? result_.arrival : result_.order, .offset = offset_, .limit = limit_});
     result_.at = pipeline.rows();
@@ -334,10 +338,12 @@ class SelectBinder {
   Node select_;
   uint32_t from_;
   std::vector<SortKey> from_order_, from_arrival_;
+  std::vector<SortKey> written_order_;  // the first keys of the result's order
   std::vector<OuterColumns> from_outer_;
   Block block_;
   Outputs outputs_;
   Expressions where_, keys_, having_;
+  std::vector<GroupingSet> grouping_sets_;
   bool is_distinct_ = false;
   std::vector<uint32_t> distinct_on_;  // places among the outputs
   std::optional<uint64_t> limit_;

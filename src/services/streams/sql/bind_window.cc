@@ -77,8 +77,17 @@ class WindowBinder {
       : block_(block), context_(block.context), call_(call), name_(name) {}
 
   SqlResult<Window> bind_all() {
-    block_.clause = {.name = "the arguments of a window function", .allows_aggregates = true};
     TRY_STATUS(aggregate_named(name_) ? bind_as_aggregate() : bind_as_function());
+    return bind_over();
+  }
+
+  SqlResult<Window> bind_for(const AggregateCall& aggregate) {
+    window_.call = {.kind = WindowKind::aggregate, .aggregate = aggregate.over(window_.operands)};
+    return bind_over();
+  }
+
+ private:
+  SqlResult<Window> bind_over() {
     const Node over = call_["over"];
     TRY(const WindowNodes nodes,
         located(over, over["name"] ? named_window(block_, over["name"].text()) : nodes_of_window(block_, over)));
@@ -91,7 +100,6 @@ class WindowBinder {
     return std::move(window_);
   }
 
- private:
   uint32_t add_operand(Expression operand) {
     window_.operands.push_back(std::move(operand));
     return static_cast<uint32_t>(window_.operands.size() - 1);
@@ -244,18 +252,7 @@ class WindowBinder {
   Window window_;
 };
 
-}  // namespace
-
-bool is_window_function(std::string_view name) { return window_function_named(name) != nullptr; }
-
-SqlResult<Expression> bind_window(Block& block, const Node& call, std::string_view name) {
-  if (block.clause.name == aggregate_clause)
-    return sql_error(sqlstate::grouping_error, "aggregate function calls cannot contain window function calls");
-  if (!block.clause.allows_windows)
-    return sql_error(sqlstate::windowing_error, "window functions are not allowed in {}", block.clause.name);
-  const Clause outside = block.clause;
-  TRY(Window window, WindowBinder(block, call, name).bind_all());
-  block.clause = outside;
+SqlResult<Expression> add_window(Block& block, Window window) {
   // Each use of a named window binds its expressions again.
   for (const Expressions* terms : {&window.partition, &window.order, &window.operands})
     for (const Expression& term : *terms) block.context.budget.spend(bytes_of(term));
@@ -263,6 +260,33 @@ SqlResult<Expression> bind_window(Block& block, const Node& call, std::string_vi
   const Type type = *checked_type_of(window.call, types_of(window.operands));
   TRY(const size_t index, index_among(block.windows, std::move(window)));
   return placeholder(Slot::window, index, type);
+}
+
+}  // namespace
+
+bool is_window_function(std::string_view name) { return window_function_named(name) != nullptr; }
+
+SqlResult<Clause> window_arguments_clause(const Block& block) {
+  if (block.clause.name == aggregate_clause)
+    return sql_error(sqlstate::grouping_error, "aggregate function calls cannot contain window function calls");
+  if (!block.clause.allows_windows)
+    return sql_error(sqlstate::windowing_error, "window functions are not allowed in {}", block.clause.name);
+  return Clause{.name = "the arguments of a window function", .allows_aggregates = true};
+}
+
+SqlResult<Expression> bind_window(Block& block, const Node& call, std::string_view name) {
+  TRY(const Clause inside, window_arguments_clause(block));
+  const Clause outside = std::exchange(block.clause, inside);
+  TRY(Window window, WindowBinder(block, call, name).bind_all());
+  block.clause = outside;
+  return add_window(block, std::move(window));
+}
+
+SqlResult<Expression> add_window_aggregate(Block& block, const Node& call, const AggregateCall& aggregate) {
+  const Clause outside = block.clause;
+  TRY(Window window, WindowBinder(block, call, "").bind_for(aggregate));
+  block.clause = outside;
+  return add_window(block, std::move(window));
 }
 
 SqlStatus name_windows(Block& block, const Node& clause) {

@@ -1,7 +1,7 @@
 // The functions that bind each kind of node. They call one another as the grammar nests.
 #pragma once
 
-#include "services/streams/sql/block.h"
+#include "services/streams/sql/pipeline.h"
 
 namespace asterism::streams::sql {
 
@@ -45,11 +45,32 @@ std::optional<CallKind> aggregate_named(std::string_view name);
 SqlResult<AggregateCall> bind_aggregate_call(Block& block, const Node& call, std::string_view name);
 /// For a call without OVER.
 SqlResult<Expression> bind_aggregate(Block& block, const Node& call, std::string_view name);
+/// Of a GroupingFunc.
+SqlResult<Expression> bind_grouping(Block& block, const Node& node);
+/// The placeholder of an aggregate in the block, or of an aggregate over the call's window.
+SqlResult<Expression> add_aggregate(Block& block, AggregateCall aggregate);
+SqlResult<Expression> add_window_aggregate(Block& block, const Node& call, const AggregateCall& aggregate);
+/// Binds the FILTER of the call into the aggregate.
+SqlStatus bind_aggregate_filter(Block& block, const Node& call, AggregateCall& aggregate);
+/// The clause in which the arguments of a call are bound, if the block's clause allows an aggregate or a window.
+SqlResult<Clause> aggregate_arguments_clause(const Block& block);
+SqlResult<Clause> window_arguments_clause(const Block& block);
 bool is_window_function(std::string_view name);
 /// For a call with OVER.
 SqlResult<Expression> bind_window(Block& block, const Node& call, std::string_view name);
 /// Sets Block::named_windows from the WINDOW clause.
 SqlStatus name_windows(Block& block, const Node& clause);
+
+// bind_statistics.cc
+
+/// corr, covar_pop, covar_samp and those that begin with regr_.
+bool is_statistic_of_pairs(std::string_view name);
+SqlResult<Expression> bind_statistic(Block& block, const Node& call, std::string_view name);
+
+// bind_arguments.cc
+
+/// The arguments of a FuncCall. Where the function makes JSON or counts, a row is bound as jsonb.
+SqlResult<Expressions> bind_arguments(Block& block, const Node& call, std::string_view name);
 
 // set_functions.cc
 
@@ -126,24 +147,29 @@ SqlResult<Rows> sort_and_limit(Context& context, Rows rows, const Node& select, 
 /// The argument of "LIMIT" or "OFFSET"; none if it is absent or null.
 SqlResult<std::optional<uint64_t>> bind_count(Context& context, const Node& node, std::string_view construct);
 
-// bind_query.cc
+// bind_query.cc and bind_with.cc
 
 /// Any SelectStmt.
 SqlResult<Rows> bind_query(Context& context, const Node& select, Enclosing enclosing = {});
 /// Adds the queries of a WithClause, which may be absent, to Context::common_tables.
 SqlStatus bind_with(Context& context, const Node& clause, Enclosing enclosing);
+/// The set operation of a SelectStmt, without its other clauses.
+SqlResult<Rows> combine_sides(Context& context, const Node& select, const Rows& left, const Rows& right);
 /// Of a SubLink.
 SqlResult<Expression> bind_subquery(Block& block, const Node& link);
 /// Collects rows of expressions without columns, and yields their operator.
 class ValuesBuilder {
  public:
   ValuesBuilder(Block& block, std::vector<Type> types) : block_(block), types_(std::move(types)) {}
+  /// Before add(), if the rows read outer values.
+  void correlate(Correlation& correlation);
   SqlStatus add(Expressions row);
   uint32_t finish();
 
  private:
   Block& block_;
   std::vector<Type> types_;
+  std::optional<Pipeline> correlated_;
   std::vector<Row> constant_rows_;
   std::vector<uint32_t> computed_rows_;  // operators, for rows with subqueries
 };

@@ -58,9 +58,10 @@ SqlResult<Expression> resolve_column(Block& block, const ColumnName& name, uint3
 
   TRY(const Expression value, resolve_column(*block.enclosing.block, name, position));
   if (block.enclosing.use == Enclosing::Use::none)
-    return sql_error(sqlstate::feature_not_supported,
-                     "a reference to an outer query is not supported in a subquery of FROM, an outer join, WITH, "
-                     "VALUES or a set operation");
+    return sql_error(
+        sqlstate::feature_not_supported,
+        "a reference to an outer query is not supported in an outer join, WITH or a set operation, nor through "
+        "a LATERAL subquery");
   Expressions& values = block.outer_values;
   const size_t index = std::ranges::find(values, value) - values.begin();
   if (index == values.size()) values.push_back(value);
@@ -79,6 +80,7 @@ std::optional<std::string> passed_name(const Block& block, const Node& node) {
     return last.kind() == "String" ? std::string(last.text()) : passed_name(block, node["arg"]);
   }
   if (kind == "A_ArrayExpr" || (kind == "SubLink" && node["subLinkType"].text() == "ARRAY_SUBLINK")) return "array";
+  if (kind == "GroupingFunc") return "grouping";
   if (kind == "CoalesceExpr") return "coalesce";
   if (kind == "MinMaxExpr") return node["op"].text() == "IS_LEAST" ? "least" : "greatest";
   if (kind == "A_Expr" && node["kind"].text() == "AEXPR_NULLIF") return "nullif";

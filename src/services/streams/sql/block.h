@@ -18,6 +18,7 @@ enum class Slot : uint8_t {
   outer,      // Block::outer_values
   inner,      // in a Subquery's conditions: a column of its rows
   set,        // Block::sets: twice the index for the element, and one more for its number
+  grouping,   // Block::groupings
 };
 inline constexpr int slot_shift = 28;
 inline Slot slot_of(uint32_t column) { return static_cast<Slot>(column >> slot_shift); }
@@ -82,6 +83,7 @@ struct Rows {
   std::map<size_t, Expression> literals{};
   Correlation correlation{};
   bool has_one_row_at_most = false;
+  bool combines_rows = false;  // it groups or limits the rows of its FROM clause, or has windows over them
 
   Expression output(size_t place) const {
     const auto literal = literals.find(place);
@@ -112,6 +114,8 @@ struct Enclosing {
   Use use = Use::none;
 
   Enclosing uncorrelated() const { return {.block = block}; }
+  /// For a subquery of FROM, whose rows end with the outer values that it reads.
+  Enclosing for_table() const { return {.block = block, .use = use == Use::none ? use : Use::value}; }
 };
 
 /// The clause that is being bound.
@@ -128,6 +132,7 @@ struct Block {
   Scope scope{};
   Clause clause{};
   std::vector<AggregateCall> aggregates{};
+  std::vector<Expressions> groupings{};  // the arguments of each grouping()
   std::vector<Window> windows{};
   std::map<std::string_view, WindowNodes> named_windows{};
   std::vector<SetCall> sets{};

@@ -93,7 +93,22 @@ bool Context::may_read_origins() const {
 
 SqlResult<Plan> Context::take_plan(uint32_t root, std::span<const SortKey> order) {
   TRY_STATUS(check_size());
-  TRY(Plan plan, optimize(std::exchange(graph, {}).plan, root, !lacks_values));
+  return finish_plan(std::exchange(graph, {}).plan, root, order);
+}
+
+SqlStatus Context::plan_recursion(RelationId number, uint32_t root, bool is_distinct) {
+  budget.spend(memory_of_plan(graph.plan));
+  TRY_STATUS(check_size());
+  TRY(Plan plan, finish_plan(graph.plan, root, {}));
+  if (const Origins origins = trace(plan).origins; !origins.empty())
+    return unsupported({}, fmt::format("column {} in the result of a recursion", origins.begin()->second.column),
+                       "Its source compares it otherwise than this SQL. Cast it.");
+  recursions_[number] = std::make_shared<const Recursion>(std::move(plan), is_distinct);
+  return {};
+}
+
+SqlResult<Plan> Context::finish_plan(Plan built, uint32_t root, std::span<const SortKey> order) {
+  TRY(Plan plan, optimize(std::move(built), root, !lacks_values));
   TRY_STATUS(trace(plan, order).comparisons);
   if (purpose == Purpose::materialized_view) return plan_with_time(*this, number_by_windows(std::move(plan)));
   // A plain view's plan is optimized again in each query that reads it.
@@ -101,6 +116,10 @@ SqlResult<Plan> Context::take_plan(uint32_t root, std::span<const SortKey> order
   // A view's operators get every change of their inputs.
   if (is_for_view()) return plan;
   for (size_t i = 0; i < plan.inputs.size(); ++i) {
+    if (plan.inputs[i].part == Input::Part::recursion) {
+      plan.inputs[i].recursion = recursions_[plan.inputs[i].relation];
+      continue;
+    }
     const std::shared_ptr<const Relation> relation = relation_with(plan.inputs[i].relation);
     if (relation == nullptr) continue;
     const bool is_stored =
@@ -111,6 +130,7 @@ SqlResult<Plan> Context::take_plan(uint32_t root, std::span<const SortKey> order
     if (input.prefix.size() < first_width(*relation)) continue;
     input.prefix.resize(first_width(*relation));
     input.least = input.greatest = Null();
+    input.among.clear();
   }
   return plan;
 }

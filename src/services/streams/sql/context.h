@@ -20,6 +20,7 @@ struct Range {
   Fields fields{};
   std::vector<uint32_t> primary_key{};  // places
   bool is_scalar = false;               // of a function with one column, which the name alone refers to
+  bool may_be_absent = false;           // an outer join may replace its row by nulls
 };
 
 struct Scope {
@@ -46,6 +47,8 @@ struct Source {
   /// Of a function that reads the items before it: the operator with their columns and its own. `rows` then only
   /// tells the types.
   std::optional<uint32_t> lateral{};
+  /// Of a LATERAL subquery: which of its rows belong to a row of the items before it, by the columns of both.
+  Expressions ties{};
 };
 
 /// The operator's columns from place `first` on, under one name.
@@ -56,8 +59,10 @@ SqlStatus rename_columns(Columns& columns, const Node& names, std::string_view o
 struct CommonTable {
   std::string name;
   uint32_t rows = 0;
-  Columns columns;
-  std::vector<SortKey> order;
+  Columns columns{};
+  std::vector<SortKey> order{};
+  bool is_bound = true;  // WITH RECURSIVE brings all its names into scope at once
+  size_t reads = 0;
 };
 
 /// Bounds what a statement builds before it is optimized.
@@ -92,6 +97,9 @@ class Context {
   /// Takes the operators and optimizes them. `root` yields the result, which `order` sorts. Errors also: those of
   /// TracedPlan::comparisons.
   SqlResult<Plan> take_plan(uint32_t root, std::span<const SortKey> order = {});
+  /// Sets the plan of the recursion that an Input::relation numbers. The graph keeps its operators. Errors: as
+  /// take_plan().
+  SqlStatus plan_recursion(RelationId number, uint32_t root, bool is_distinct);
   /// Of the result of a plan that reads this statement's relations.
   TracedPlan trace(const Plan& plan, std::span<const SortKey> order = {}) const;
   /// Whether a relation that is named so far may have a column with a ColumnOrigin.
@@ -105,12 +113,16 @@ class Context {
   Budget budget{binding_bytes_max};
   std::vector<std::shared_ptr<const Relation>> uses;
   std::vector<CommonTable> common_tables;  // those in scope, the innermost last
+  size_t recursion_count = 0;
   size_t expression_depth = 0, query_depth = 0;
   bool emits_at_close = false;                          // of a materialized view
   bool lacks_values = false;                            // nulls stand for parameters
   std::optional<std::vector<statement::Set>> settings;  // by set_config(); none where that is not allowed
 
  private:
+  SqlResult<Plan> finish_plan(Plan built, uint32_t root, std::span<const SortKey> order);
+
+  std::map<RelationId, std::shared_ptr<const Recursion>> recursions_;
   std::map<RelationId, std::pair<std::shared_ptr<const Relation>, uint32_t>> read_;  // each with its operator
 };
 

@@ -58,6 +58,21 @@ SqlStatus read_groups(Block& block, Expressions& keys, Expression& expression) {
   return {};
 }
 
+/// By Block::groupings, the places of the arguments among the keys.
+SqlResult<std::vector<std::vector<uint32_t>>> keys_of_groupings(const Block& block, const Expressions& keys) {
+  std::vector<std::vector<uint32_t>> groupings;
+  for (const Expressions& arguments : block.groupings) {
+    std::vector<uint32_t>& places = groupings.emplace_back();
+    for (const Expression& argument : arguments) {
+      places.push_back(std::ranges::find(keys, argument) - keys.begin());
+      if (places.back() == keys.size())
+        return sql_error(sqlstate::grouping_error,
+                         "arguments to GROUPING must be grouping expressions of the associated query level");
+    }
+  }
+  return groupings;
+}
+
 bool only_numbers_rows(const std::vector<Window>& windows, const std::vector<size_t>& indexes) {
   return indexes.size() == 1 && windows[indexes[0]].call.kind == op::Window::Call::Kind::row_number;
 }
@@ -89,6 +104,9 @@ SqlStatus Pipeline::resolve(Expression& expression) {
       break;
     case Slot::aggregate:
       expression.column = aggregates_at_ + index;
+      break;
+    case Slot::grouping:
+      expression.column = groupings_at_ + index;
       break;
     case Slot::window:
       ASSERT(index < window_places_.size());
@@ -140,8 +158,17 @@ SqlResult<std::vector<uint32_t>> Pipeline::compute(Expressions values) {
   return places;
 }
 
-SqlStatus Pipeline::group(Expressions keys, const std::vector<Expression*>& later) {
-  TRY_STATUS(expand_sets(keys));
+/// Columns that the keys of all sets determine become keys of all sets.
+SqlStatus Pipeline::read_groups_later(Expressions& keys, std::vector<GroupingSet>& sets,
+                                      const std::vector<Expression*>& later) {
+  Expressions common;
+  for (uint32_t key = 0; key < keys.size(); ++key) {
+    if (std::ranges::all_of(sets, [&](const GroupingSet& set) { return std::ranges::binary_search(set, key); }))
+      common.push_back(keys[key]);
+    else if (keys[key].kind == Kind::constant)
+      return unsupported({}, "a constant that only some grouping sets have as a key");
+  }
+  const auto written_count = static_cast<uint32_t>(keys.size());
   for (Expression* expression : later) TRY_STATUS(read_groups(block_, keys, *expression));
   for (Window& window : block_.windows)
     for (Expressions* terms : {&window.partition, &window.order, &window.operands})
@@ -152,7 +179,17 @@ SqlStatus Pipeline::group(Expressions keys, const std::vector<Expression*>& late
     Expression fraction = *call.second;
     TRY_STATUS(read_groups(block_, keys, fraction));
   }
+  for (uint32_t key = written_count; key < keys.size(); ++key) {
+    if (!depends_on_keys(block_.scope, common, keys[key].column)) return ungrouped(block_, keys[key].column);
+    for (GroupingSet& set : sets) set.push_back(key);
+  }
+  return {};
+}
 
+SqlStatus Pipeline::group(Expressions keys, std::vector<GroupingSet> sets, const std::vector<Expression*>& later) {
+  TRY(const auto groupings, keys_of_groupings(block_, keys));
+  TRY_STATUS(expand_sets(keys));
+  TRY_STATUS(read_groups_later(keys, sets, later));
   const auto key_count = static_cast<uint32_t>(keys.size());
   Expressions inputs = std::move(keys);
   op::Aggregate aggregate;
@@ -161,15 +198,40 @@ SqlStatus Pipeline::group(Expressions keys, const std::vector<Expression*>& late
 
   aggregate.from = rows_;
   aggregate.keys.assign(places.begin(), places.begin() + key_count);
-  for (const uint32_t place : outer_places()) aggregate.keys.push_back(place);
   for (op::Aggregate::Call& call : aggregate.calls)
     for (uint32_t* column : column_fields(call)) *column = places[*column];
+  std::vector<uint32_t> groups;
+  for (const GroupingSet& set : sets) {
+    group_by_set(aggregate, set, groupings);
+    groups.push_back(rows_);
+    TRY_STATUS(block_.context.check_size());
+  }
+  if (groups.size() > 1) rows_ = graph_.unite(std::move(groups));
   set_places_.clear();
-  rows_ = graph_.aggregate(aggregate);
   outer_at_ = key_count;
   aggregates_at_ = key_count + outer_count_;
-  if (key_count == 0 && outer_count_ > 0) add_empty_groups(aggregate.calls);
+  groupings_at_ = aggregates_at_ + aggregate.calls.size();
   return {};
+}
+
+void Pipeline::group_by_set(const op::Aggregate& all, const GroupingSet& set,
+                            const std::vector<std::vector<uint32_t>>& groupings) {
+  op::Aggregate aggregate{.from = all.from, .calls = all.calls};
+  for (const uint32_t key : set) aggregate.keys.push_back(all.keys[key]);
+  for (const uint32_t place : outer_places()) aggregate.keys.push_back(place);
+  rows_ = graph_.aggregate(std::move(aggregate));
+  if (set.empty() && outer_count_ > 0) add_empty_groups(all.calls);
+
+  const auto lacks = [&](uint32_t key) { return !std::ranges::binary_search(set, key); };
+  Expressions outputs = graph_.columns(rows_);
+  for (uint32_t key = 0; key < all.keys.size(); ++key)
+    if (lacks(key)) outputs.insert(outputs.begin() + key, constant(graph_.types(all.from)[all.keys[key]]));
+  for (const std::vector<uint32_t>& arguments : groupings) {
+    int64_t bits = 0;
+    for (const uint32_t key : arguments) bits = 2 * bits + (lacks(key) ? 1 : 0);
+    outputs.push_back(constant(Type::int4, bits));
+  }
+  if (outputs.size() > graph_.width(rows_)) rows_ = graph_.map(rows_, {}, std::move(outputs));
 }
 
 /// Without GROUP BY, outer values that match no row have a group, too.
@@ -179,7 +241,7 @@ void Pipeline::add_empty_groups(const std::vector<op::Aggregate::Call>& calls) {
   for (const Expression& value : outputs)
     conditions.push_back(not_distinct(value, column_at(outer_count_ + value.column, value.type)));
   for (size_t i = 0; i < calls.size(); ++i) {
-    Expression result = column_at(outer_count_ + aggregates_at_ + i, graph_.types(rows_)[aggregates_at_ + i]);
+    Expression result = column_at(2 * size_t{outer_count_} + i, graph_.types(rows_)[outer_count_ + i]);
     if (calls[i].kind == CallKind::count_rows || calls[i].kind == CallKind::count)
       result = compound(Kind::coalesce, Type::int8, list_of(std::move(result), constant(Type::int8, int64_t{0})));
     outputs.push_back(std::move(result));
@@ -277,6 +339,18 @@ SqlStatus Pipeline::project(Expressions outputs) {
   outer_at_ = count;
   rows_ = graph_.map(rows_, {}, std::move(outputs));
   return block_.context.check_size();
+}
+
+SqlStatus Pipeline::keep_ranks(std::vector<SortKey> order, uint64_t count) {
+  TRY(Expression is_kept, apply_operator(block_.context, "<=",
+                                         list_of(column_at(graph_.width(rows_), Type::int8),
+                                                 constant(Type::int8, static_cast<int64_t>(count)))));
+  const uint32_t ranked = graph_.window({.from = rows_,
+                                         .partition = outer_places(),
+                                         .order = std::move(order),
+                                         .calls = {{.kind = op::Window::Call::Kind::rank}}});
+  rows_ = graph_.map(ranked, list_of(std::move(is_kept)), graph_.columns(rows_));
+  return {};
 }
 
 void Pipeline::keep_top(op::Top top) {

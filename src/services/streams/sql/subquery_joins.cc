@@ -31,6 +31,13 @@ std::vector<Expression*> outer_terms(Subquery& subquery) {
   return terms;
 }
 
+void fill_domain_from(Graph& graph, uint32_t rows, const Correlation& correlation) {
+  if (correlation.values.empty()) return;
+  const uint32_t values = graph.map(rows, {}, correlation.values);
+  graph.plan.operators[correlation.domain].does =
+      op::Aggregate{.from = values, .keys = places_from(0, correlation.values.size())};
+}
+
 Expression Pipeline::join(JoinKind kind, uint32_t right, Expressions conditions) {
   const uint32_t first = graph_.width(rows_);
   for (Expression& condition : conditions) {
@@ -49,12 +56,9 @@ SqlStatus Pipeline::join_subquery(Subquery& subquery, bool only_filters) {
   const Rows& rows = subquery.rows;
   const Correlation& correlation = rows.correlation;
   Expressions conditions = correlation.conditions;
-  if (!correlation.values.empty()) {
-    const uint32_t values = graph_.map(rows_, {}, correlation.values);
-    graph_.plan.operators[correlation.domain].does =
-        op::Aggregate{.from = values, .keys = places_from(0, correlation.values.size())};
+  fill_domain_from(graph_, rows_, correlation);
+  if (!correlation.values.empty())
     conditions = same_values(correlation.values, graph_.width(rows.at) - correlation.values.size());
-  }
 
   if (subquery.form == Subquery::Form::scalar) {
     subquery.result = join_scalar(rows, std::move(conditions));
