@@ -33,6 +33,7 @@ services:
       - "127.0.0.1:6969:6969"      # BitTorrent's tracker
       - "127.0.0.1:6889:6889"      # BitTorrent's peers
       - "127.0.0.1:6875:6875"      # SQL
+      - "127.0.0.1:8181:8181"      # Iceberg's catalog
       - "127.0.0.1:5001:5001"      # Kubo's RPC
       - "127.0.0.1:8180:8180"      # the gateway of IPFS
 volumes:

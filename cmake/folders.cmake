@@ -91,14 +91,14 @@ function(add_fuzzer name source)
 endfunction()
 
 # asterism_folder(NAME [DEPENDS folder…] [LIBRARIES target…] [COLD path…] [HOT path…] [APART path…]
-#                 [WITHOUT path…] [UNWINDS])
+#                 [COLD_APART path…] [WITHOUT path…] [UNWINDS])
 #
 # The static library asterism_NAME, made of every .cc and .proto below the folder except tests, fuzzers and WITHOUT.
 # x_test.cc joins the test program NAME_test; x_fuzz.cc becomes the fuzzer NAME_x_fuzz.
 # The COLD sources are a second library, asterism_NAME_cold, which is not optimised. HOT names exceptions below them.
 # Without UNWINDS, what the release build optimises has no code that catches exceptions or cleans up after them.
 function(asterism_folder name)
-  cmake_parse_arguments(arg "UNWINDS" "" "DEPENDS;LIBRARIES;COLD;HOT;APART;WITHOUT" ${ARGN})
+  cmake_parse_arguments(arg "UNWINDS" "" "DEPENDS;LIBRARIES;COLD;HOT;APART;COLD_APART;WITHOUT" ${ARGN})
   file(GLOB_RECURSE files CONFIGURE_DEPENDS *.cc *.proto)
   foreach(kind hot cold tests fuzzers headers)
     set(${kind})
@@ -148,7 +148,7 @@ function(asterism_folder name)
 
   if(cold)
     add_library(${library}_cold STATIC ${cold} ${headers})
-    join_sources(${library}_cold SOURCES ${cold})
+    join_sources(${library}_cold SOURCES ${cold} APART ${arg_COLD_APART})
     target_compile_options(${library}_cold PRIVATE ${unoptimised})
     use_precompiled_headers(${library}_cold cold)
     target_link_libraries(${library}_cold PUBLIC ${library})

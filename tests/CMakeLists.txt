@@ -161,9 +161,10 @@ python_test(streams.clients 120 streams tests/streams --ignore tests/streams/tes
             --ignore tests/streams/test_changed_views.py --ignore tests/streams/test_spread_views.py
             --ignore tests/streams/test_registry_formats.py --ignore tests/streams/test_followed_shards.py
             --ignore tests/streams/test_parquet.py --ignore tests/streams/test_random_parquet.py
-            --ignore tests/streams/test_parquet_setup.py
+            --ignore tests/streams/test_parquet_setup.py --ignore tests/streams/test_iceberg.py
             --ignore tests/streams/test_windows.py --ignore tests/streams/test_nexmark.py)
 python_test(streams.parquet 600 streams tests/streams/test_parquet.py tests/streams/test_parquet_setup.py)
+python_test(streams.iceberg 600 streams tests/streams/test_iceberg.py)
 python_test(streams.random_parquet 600 streams tests/streams/test_random_parquet.py)
 python_test(streams.windows 240 streams tests/streams/test_windows.py tests/streams/test_nexmark.py)
 python_test(streams.definitions 180 streams tests/streams/test_definitions.py)
@@ -442,12 +443,15 @@ add_test(NAME extra.s3_mc CONFIGURATIONS extra
 add_test(NAME extra.parquet_testing CONFIGURATIONS extra
          COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider tests/extra/test_parquet_testing.py
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+add_test(NAME extra.iceberg_clients CONFIGURATIONS extra
+         COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider tests/extra/test_iceberg_clients.py
+         WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 add_test(NAME extra.multitenant CONFIGURATIONS extra
          COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider tests/extra/test_multitenant.py
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 set_tests_properties(extra.multitenant PROPERTIES TIMEOUT 1800 LABELS extra RESOURCE_LOCK cluster
                      ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism" SKIP_REGULAR_EXPRESSION "[0-9] skipped")
-set_tests_properties(extra.s3_tests extra.s3_newest extra.s3_mc extra.parquet_testing
+set_tests_properties(extra.s3_tests extra.s3_newest extra.s3_mc extra.parquet_testing extra.iceberg_clients
                      PROPERTIES TIMEOUT 1800 LABELS extra RESOURCE_LOCK cluster
                      ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism" SKIP_REGULAR_EXPRESSION "[0-9] skipped")
 add_test(NAME extra.kafka_tools CONFIGURATIONS extra

@@ -1,4 +1,4 @@
-"""Random queries have the same answers over Parquet files, over plain tables and in PostgreSQL.
+"""Random queries have the same answers over Parquet files, Iceberg tables and plain tables, and in PostgreSQL.
 
 A longer search: SQL_FIRST_SEED=100 SQL_SEEDS=50 pytest tests/streams/test_random_parquet.py"""
 
@@ -13,6 +13,7 @@ import pytest
 import tpch_workload as tpch
 from postgresql import postgresql
 from random_sql import COLUMNS, Generator, literal
+from test_tpch import CHANGES
 from views import Sql
 
 FIRST_SEED = int(os.environ.get("SQL_FIRST_SEED", 1))
@@ -56,12 +57,14 @@ def sql(cluster, judge, seed):
 
 
 def load(sql, judge, table, definition, rows):
-    """Makes the table in both, and as files_TABLE. Its first column divides the rows among the files."""
+    """Makes the table in both, and as files_TABLE and columns_TABLE. Its first column divides the rows among the files."""
     for connection in judge, sql.connection:
         connection.execute(f"CREATE TABLE {table} (part int, {definition})")
         connection.execute(f"INSERT INTO {table} VALUES " + ", ".join(f"({', '.join(row)})" for row in rows))
     stored = ", ".join(column.name for column in judge.execute(f"TABLE {table}").description[1:])
+    sql(f"CREATE TABLE columns_{table} (part int, {definition}) WITH (format = 'iceberg')")
     for part in range(FILES):
+        sql(f"INSERT INTO columns_{table} SELECT * FROM {table} WHERE part = {part}")
         sql(f"COPY (SELECT {stored} FROM {table} WHERE part = {part}) TO '/{table}/part={part}/1.parquet'")
     sql(f"CREATE TABLE files_{table} (part int, {definition}) WITH (file = '/{table}', format = 'parquet')")
 
@@ -80,8 +83,8 @@ def answer(connection, text, has_defined_spelling=True):
     return [column.type_code for column in cursor.description], collections.Counter(rows)
 
 
-def over_files(text):
-    return re.sub(r"\b(left|right|edges)_\d+\b", r"files_\g<0>", text)
+def over_files(text, kind="files"):
+    return re.sub(r"\b(left|right|edges)_\d+\b", rf"{kind}_\g<0>", text)
 
 
 @pytest.mark.parametrize("seed", SEEDS)
@@ -100,7 +103,8 @@ def test_queries_of_every_shape(sql, judge, seed):
         except psycopg.errors.FeatureNotSupported:  # PostgreSQL has folded the equality of a full join away
             continue
         assert answer(sql.connection, query.text, query.has_defined_spelling) == expected, query.text
-        assert answer(sql.connection, over_files(query.text), query.has_defined_spelling) == expected, query.text
+        for kind in "files", "columns":
+            assert answer(sql.connection, over_files(query.text, kind), query.has_defined_spelling) == expected, query.text
 
 
 class Scans:
@@ -170,10 +174,17 @@ def test_scans_of_extreme_values(sql, judge, seed):
         query = scans.query(table)
         expected = answer(judge, query)
         assert answer(sql.connection, query) == expected, query
-        assert answer(sql.connection, over_files(query)) == expected, query
+        for kind in "files", "columns":
+            assert answer(sql.connection, over_files(query, kind)) == expected, query
         if not isinstance(expected, str):
             done_by_duckdb += bool(re.search(r"aggregated=[1-9]", str(sql(f"EXPLAIN ANALYZE {over_files(query)}"))))
     assert done_by_duckdb > count / 4
+
+    for _ in range(15):
+        name, condition = scans.choose(list(EDGES)), f"{scans.condition(1)} AND {scans.condition(0)}"
+        change = scans.choose([f"DELETE FROM {table}"] + [f"UPDATE {table} SET {name} = {scans.value(name)}"] * 4)
+        for text in f"{change} WHERE {condition} RETURNING *", f"TABLE {table}", scans.query(table):
+            assert answer(sql.connection, over_files(text, "columns")) == answer(judge, text), text
 
 
 @pytest.mark.parametrize("seed", [0])
@@ -182,9 +193,19 @@ def test_tpch(sql, judge, seed):
     for connection in sql.connection, judge:
         tpch.load(connection, rows)
     judge.execute("; ".join(tpch.INDEXES + ["ANALYZE"]))
+    sql("CREATE SCHEMA columns")
     for table in rows:
+        sql(f"CREATE TABLE columns.{table} WITH (format = 'iceberg') AS TABLE {table}")
         sql(f"COPY {table} TO '/tpch/{table}.parquet'")
         sql(f"DROP TABLE {table}")
         sql(f"CREATE TABLE {table} () WITH (file = '/tpch/{table}.parquet')")
-    for number, query in tpch.QUERIES.items():
-        assert list(map(repr, sql(query))) == list(map(repr, judge.execute(query))), number
+
+    def compare_answers():
+        for number, query in tpch.QUERIES.items():
+            assert list(map(repr, sql(query))) == list(map(repr, judge.execute(query))), number
+    compare_answers()
+    sql("SET search_path = columns")
+    compare_answers()
+    for change in CHANGES.split(";"):
+        assert sql.connection.execute(change).rowcount == judge.execute(change).rowcount
+    compare_answers()

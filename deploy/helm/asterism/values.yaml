@@ -46,6 +46,7 @@ ports:
   sqs: 4566
   s3: 9000
   sql: 6875
+  iceberg: 8181
 
 # Any user id works.
 podSecurityContext:

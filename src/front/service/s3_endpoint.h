@@ -1,4 +1,5 @@
-// S3 for a service whose port serves other parts of AWS, so that clients need one endpoint.
+// S3 for a service whose port serves other parts of AWS, so that clients need one endpoint, and for one that
+// keeps files in buckets.
 #pragma once
 
 #include "front/http/http_exchange.h"
@@ -14,6 +15,8 @@ class S3Endpoint {
 
   /// An HttpStreamHandler, which checks the request's signature itself.
   virtual Task<Status> serve_s3(HttpExchange& exchange) = 0;
+  /// Makes /buckets, in which any user may then make a directory as a bucket.
+  virtual Task<Status> make_buckets_directory() = 0;
 
  protected:
   ~S3Endpoint() = default;

@@ -11,4 +11,6 @@ asterism_folder(streams DEPENDS command formats LIBRARIES protobuf::libprotobuf-
                      catalog/draft database/draft_keeper database/log_keeper functions/catalog_texts types/described_types
                      source/found_columns sql/origins sql/time_bounds sql/time_plans parquet database/parquet_reader
                      sql/bind_with sql/grouping_sets sql/bind_statistics sql/bind_arguments database/leader_readers
+                     iceberg rest_catalog database/cluster_database_iceberg
+                COLD_APART iceberg rest_catalog database/cluster_database_iceberg
                 HOT cli/worker/scan_job cli/worker/vectors)

@@ -48,6 +48,11 @@ NeighbourFiles::NeighbourFiles(ServiceContext& context, ClusterFiles& files, Htt
 
 Task<Status> NeighbourFiles::check_stretch() { return check_nothing_is_coded(files_); }
 
+Task<Status> NeighbourFiles::make_buckets_directory() {
+  constexpr uint16_t mode_for_all_users = 01777;
+  return files_.make_directory(FileUser::named("root"), "/buckets", mode_for_all_users, true);
+}
+
 Result<FileUser> NeighbourFiles::file_user(const std::string& name) const {
   TRY(const std::optional<Principal> role, acting_role(context_.access, context_.logins != nullptr, name));
   return role ? FileUser::of(*role) : FileUser::named(name.empty() ? "root" : name);

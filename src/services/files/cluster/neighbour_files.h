@@ -26,6 +26,7 @@ class NeighbourFiles final : public FileAccess, public S3Endpoint, public Stretc
   Task<Status> remove(std::string user, std::string path, Fence fence) override;
   using FileAccess::remove;
   Task<Status> serve_s3(HttpExchange& exchange) override { return s3_(exchange); }
+  Task<Status> make_buckets_directory() override;
   Task<Status> check_stretch() override;
 
  private:

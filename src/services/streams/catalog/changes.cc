@@ -98,7 +98,7 @@ SqlResult<proto::Definition> define_table(Relation table, bool has_formats) {
   TRY(proto::Source source, source_of(table));
   add_formats(has_formats, table, source);
   table.kind = Relation::Kind::source;
-  table.only_appends = source.is_of_changes() || (!source.upserts() && !source.has_outside());
+  table.only_appends = source.is_of_changes() || (!source.upserts() && !source.has_outside() && !names_iceberg(table));
   if (!source.topic().empty())
     table.columns.insert(table.columns.end(), topic_columns().begin(), topic_columns().end());
   if (table.columns.size() > columns_max)
@@ -207,7 +207,8 @@ void add_copies(const Schema& schema, const Plan& plan, proto::Definition& view,
 SqlResult<proto::Definition> define_materialized(const Schema& schema, const Relation& view) {
   for (const Input& input : view.plan->inputs) {
     if (!schema.find(input.relation)->reads_parquet()) continue;
-    SqlError refusal(sqlstate::feature_not_supported, "a materialized view cannot read Parquet files");
+    SqlError refusal(sqlstate::feature_not_supported,
+                     "a materialized view cannot read Parquet files or an Iceberg table");
     refusal.hint = "A plain view can, and so can CREATE TABLE AS.";
     return std::unexpected(std::move(refusal));
   }

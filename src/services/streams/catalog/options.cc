@@ -39,6 +39,16 @@ SqlResult<proto::Outside> outside_of(Relation relation) {
   return outside;
 }
 
+/// Without its folder and its fields.
+SqlResult<proto::Source> iceberg_source(const Relation& table) {
+  TRY_STATUS(allow_only(table, "an Iceberg table", {"format", "history", "compaction"}));
+  if (!table.primary_key.empty())
+    return sql_error(sqlstate::feature_not_supported, "an Iceberg table cannot have a primary key");
+  proto::Source source;
+  source.set_format(proto::Source::ICEBERG);
+  return source;
+}
+
 /// It can stand in a statement without quotes.
 bool is_cql_name(std::string_view name) {
   const auto is_allowed = [](char c) { return is_digit(c) || (to_lower(c) >= 'a' && to_lower(c) <= 'z') || c == '_'; };
@@ -67,6 +77,14 @@ SqlStatus read_sink_target(Relation view, proto::Sink& sink) {
   if (names_outside(view)) {
     TRY(*sink.mutable_outside(), outside_of(view));
     return {};
+  }
+  if (view.options.contains("iceberg")) {
+    // The creation puts the table's folder in the place of its name.
+    sink.set_iceberg(option(view, "iceberg"));
+    if (sink.iceberg().empty()) return sql_error(sqlstate::invalid_parameter_value, "iceberg names a table");
+    if (!view.only_appends)
+      return sql_error(sqlstate::feature_not_supported, "a view that can remove rows cannot write to an Iceberg table");
+    return allow_only(view, "a view that writes to an Iceberg table", {"iceberg"});
   }
   if (view.options.contains("file")) {
     sink.set_directory(option(view, "file"));
@@ -117,6 +135,7 @@ bool names_outside(const Relation& relation) {
 }
 
 SqlResult<proto::Source> source_of(const Relation& table) {
+  if (names_iceberg(table)) return iceberg_source(table);
   const bool has_topic = !option(table, "topic").empty();
   if (!has_topic && !table.options.contains("file") && !names_outside(table))
     return sql_error(sqlstate::invalid_parameter_value,

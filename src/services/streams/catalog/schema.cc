@@ -132,6 +132,17 @@ const Entry* Schema::find(std::string_view name) const {
   return found == by_name.end() ? nullptr : find(found->second->id);
 }
 
+const Entry* Schema::iceberg_table_in(std::string_view folder) const {
+  for (const auto& [id, entry] : entries)
+    if (entry->is_iceberg() && entry->definition.source().path() == folder) return entry.get();
+  return nullptr;
+}
+
+std::string Schema::properties_of(std::string_view name) const {
+  const auto found = namespace_properties.find(name);
+  return found == namespace_properties.end() ? "" : found->second;
+}
+
 bool Schema::is_dropped(StoreId store) const {
   return store < next_number && !is_reserved(store) && !by_store.contains(store);
 }
@@ -146,6 +157,7 @@ proto::CatalogChange Schema::begin_change() const {
     proto::Namespace& kept = *change.add_namespaces();
     kept.set_name(name);
     kept.set_owner(owner);
+    kept.set_properties(properties_of(name));
   }
   return change;
 }
@@ -162,13 +174,18 @@ Result<std::shared_ptr<const Schema>> Schema::changed(const proto::CatalogChange
   for (const proto::Definition& definition : change.put()) {
     TRY(next->entries[definition.id()], Entry::read(definition));
   }
-  for (const proto::Namespace& each : change.namespaces()) next->namespaces[each.name()] = each.owner();
+  for (const proto::Namespace& each : change.namespaces()) {
+    next->namespaces[each.name()] = each.owner();
+    if (!each.properties().empty()) next->namespace_properties[each.name()] = each.properties();
+  }
   TRY_STATUS(next->index());
   return next;
 }
 
 bool Schema::is_changed_by(const proto::CatalogChange& change) const {
-  const auto is_kept = [&](const proto::Namespace& each) { return namespaces.contains(each.name()); };
+  const auto is_kept = [&](const proto::Namespace& each) {
+    return namespaces.contains(each.name()) && properties_of(each.name()) == each.properties();
+  };
   return !change.put().empty() || !change.removed().empty() || change.reserved_end() != reserved_end ||
          std::cmp_not_equal(change.namespaces_size(), namespaces.size()) ||
          !std::ranges::all_of(change.namespaces(), is_kept);
@@ -178,6 +195,7 @@ Status Schema::index() {
   by_name.clear();
   by_store.clear();
   size_t bytes = 0;
+  for (const auto& [name, properties] : namespace_properties) bytes += properties.size();
   for (const auto& [id, entry] : entries) {
     if (!entry->is_unnamed()) by_name[entry->relation->name] = entry->relation;
     if (entry->is_stored()) by_store[entry->definition.store()] = entry.get();

@@ -41,7 +41,8 @@ struct Entry {
   }
   bool reads_topic() const { return !definition.source().topic().empty(); }
   bool reads_files() const { return !definition.source().path().empty(); }
-  bool reads_parquet() const { return definition.source().format() == proto::Source::PARQUET; }
+  bool is_iceberg() const { return definition.source().format() == proto::Source::ICEBERG; }
+  bool reads_parquet() const { return definition.source().format() == proto::Source::PARQUET || is_iceberg(); }
 };
 
 /// The relations that need no declaration, by their ids.
@@ -59,10 +60,14 @@ struct Schema {
   std::map<StoreId, const Entry*> by_store;
   /// SQL's schemas but public, with their owners.
   std::map<std::string, std::string, std::less<>> namespaces;
+  /// Of those that have Namespace.properties.
+  std::map<std::string, std::string, std::less<>> namespace_properties;
 
   /// Null if there is none.
   const Entry* find(RelationId id) const;
   const Entry* find(std::string_view name) const;
+  const Entry* iceberg_table_in(std::string_view folder) const;
+  std::string properties_of(std::string_view name) const;
   bool has_namespace(std::string_view name) const { return name == public_schema || namespaces.contains(name); }
   bool is_reserved(StoreId store) const { return store >= reserved_first && store < reserved_end; }
   /// Whether no later version can name the store, so that its data may be deleted.

@@ -34,6 +34,8 @@ inline constexpr FeatureLevel lookups_feature_level = 19;
 inline constexpr FeatureLevel key_formats_feature_level = 19;
 /// Tables of Parquet files, and the RPC that scans them.
 inline constexpr FeatureLevel parquet_feature_level = 19;
+/// Iceberg tables, Sink.iceberg, and Namespace.properties.
+inline constexpr FeatureLevel iceberg_feature_level = 19;
 /// Request.summarize.
 inline constexpr FeatureLevel spread_feature_level = 19;
 /// Columns of the type time, and plans for which uses_everyday_sql() holds.

@@ -6,6 +6,7 @@
 #include "services/streams/database/readers.h"
 #include "services/streams/database/topic_writes.h"
 #include "services/streams/flow/layout.h"
+#include "services/streams/parquet/messages.h"
 
 namespace asterism::streams {
 
@@ -15,6 +16,7 @@ struct HeldSnapshots {
     std::map<StoreId, proto::StoreReport> stores{};  // its tables, and the views that were readable
   };
   std::map<uint32_t, Flow> flows;
+  std::map<RelationId, iceberg::VersionPtr> iceberg_tables;
 };
 
 namespace {
@@ -81,6 +83,14 @@ class TornNotices {
 };
 
 }  // namespace
+
+Task<SqlStatus> ClusterDatabase::write_parquet(const Requester& requester, std::string path, Columns columns,
+                                               parquet::RowsToWrite rows) {
+  std::vector<parquet::wire::Column> written;
+  for (const Column& column : columns) written.push_back(parquet::to_wire(column));
+  CO_TRY_STATUS(co_await parquet_.write(user_of(requester), std::move(path), std::move(written), std::move(rows)));
+  co_return SqlStatus();
+}
 
 std::shared_ptr<const Schema> ClusterDatabase::schema(const Requester& requester) const {
   return requester.draft != nullptr ? requester.draft->seen(flows_.catalog.schema()) : flows_.catalog.schema();
@@ -235,6 +245,7 @@ Task<SqlResult<RowReaders>> ClusterDatabase::read(const Requester& requester, st
   const SchemaPtr schema = this->schema(requester);
   RowReaders readers(inputs.size());
   std::map<uint32_t, std::vector<size_t>> by_flow;
+  const std::shared_ptr<HeldSnapshots> held = requester.snapshots != nullptr ? requester.snapshots : hold_snapshots();
   for (size_t i = 0; i < inputs.size(); ++i) {
     const KnownEntries& all = is_known(inputs[i].relation) ? known_.by_id() : schema->entries;
     const std::shared_ptr<const Entry> entry = all.contains(inputs[i].relation) ? all.at(inputs[i].relation) : nullptr;
@@ -246,6 +257,10 @@ Task<SqlResult<RowReaders>> ClusterDatabase::read(const Requester& requester, st
                        fmt::format("only a materialized view can read the changes in {}", entry->relation->name));
       refusal.hint = "It gets those that are committed after its creation.";
       co_return std::unexpected(std::move(refusal));
+    }
+    if (entry->is_iceberg()) {
+      CO_TRY(readers[i], co_await read_iceberg(requester, entry, inputs[i], held->iceberg_tables[inputs[i].relation]));
+      continue;
     }
     if (entry->is_stored())
       by_flow[entry->definition.flow()].push_back(i);

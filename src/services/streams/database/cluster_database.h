@@ -5,7 +5,7 @@
 #include "services/streams/database/draft_keeper.h"
 #include "services/streams/database/known_relations.h"
 #include "services/streams/database/view_watch.h"
-#include "services/streams/parquet/parquet_files.h"
+#include "services/streams/iceberg/upkeep.h"
 
 namespace asterism::streams {
 
@@ -17,14 +17,9 @@ class ClusterDatabase final : public Database {
   /// The arguments must outlive it.
   ClusterDatabase(Flows& flows, FlowClient& client) : flows_(flows), client_(client) {}
 
-  void start() {
-    drafts_.start();
-    parquet_.start();
-  }
-  void stop() {
-    parquet_.stop();
-    drafts_.stop();
-  }
+  /// `is_restoring` tells whether a restore has not ended.
+  void start(std::function<bool()> is_restoring);
+  void stop();
 
   std::shared_ptr<const Schema> schema(const Requester& requester) const override;
   std::shared_ptr<const Relations> known_relations() override { return known_.by_name(); }
@@ -35,9 +30,9 @@ class ClusterDatabase final : public Database {
                                                       std::shared_ptr<const Relation> relation) override;
   Task<SqlStatus> write(const Requester& requester, std::vector<TableChanges> tables, Instant start_by) override;
   Task<SqlStatus> write_parquet(const Requester& requester, std::string path, Columns columns,
-                                parquet::RowsToWrite rows) override {
-    return parquet_.write(user_of(requester), std::move(path), std::move(columns), std::move(rows));
-  }
+                                parquet::RowsToWrite rows) override;
+  Task<SqlResult<std::shared_ptr<iceberg::TableWrite>>> begin_iceberg_write(
+      const Requester& requester, std::shared_ptr<const Relation> table) override;
   Task<SqlStatus> create(const Requester& requester, statement::Create create) override;
   Task<SqlStatus> drop(const Requester& requester, statement::Drop drop) override;
   Task<SqlStatus> create_schema(const Requester& requester, statement::CreateSchema create) override;
@@ -48,6 +43,26 @@ class ClusterDatabase final : public Database {
   Task<SqlStatus> commit_draft(const Requester& requester) override;
   std::shared_ptr<HeldSnapshots> hold_snapshots() override;
   Task<SqlResult<std::vector<RelationStatus>>> statuses(const Requester& requester) override;
+
+  // For the catalog of Iceberg's clients.
+  iceberg::Tables& iceberg_tables() { return iceberg_; }
+  /// Enters the table of that version. The statement has its name, and its columns if the schema was made of them.
+  Task<SqlStatus> add_iceberg(const Requester& requester, statement::Create create, iceberg::VersionPtr version);
+  /// Likewise for a new table in a new home, which a failure removes.
+  Task<SqlResult<iceberg::VersionPtr>> create_iceberg(const Requester& requester, statement::Create create,
+                                                      iceberg::Home home, iceberg::Metadata metadata);
+  /// Gives the table the columns of the metadata's schema. Errors: dependent_objects_still_exist.
+  static SqlResult<proto::CatalogChange> plan_following(const Schema& schema, const Entry& table,
+                                                        const iceberg::Metadata& metadata);
+  /// Gives the table in that folder the columns of its present schema.
+  Task<SqlStatus> follow_iceberg_schema(std::string folder);
+  /// As drop(), but the files of Iceberg tables stay. Without a draft, the result is a change of `before`.
+  Task<SqlResult<proto::CatalogChange>> drop_definitions(const Requester& requester, statement::Drop drop,
+                                                         std::shared_ptr<const Schema>& before);
+  /// For the schema's owner. `edit` changes Namespace.properties, and may be called several times.
+  Task<SqlStatus> edit_schema_properties(const Requester& requester, std::string name,
+                                         std::function<SqlStatus(std::string&)> edit);
+  static SqlStatus check_may_create(const Requester& requester, std::string_view name);
 
  private:
   using SchemaPtr = std::shared_ptr<const Schema>;
@@ -76,13 +91,25 @@ class ClusterDatabase final : public Database {
   Task<SqlStatus> check_outside(const Requester& requester, const proto::Definition& definition);
   Task<SqlStatus> complete_sink(const Requester& requester, proto::Definition& view);
   Task<SqlStatus> wait_for_view(const Requester& requester, RelationId view, ViewWatch::Goal goal);
+  static SqlStatus check_owns_schema(const Requester& requester, const Schema& schema, const std::string& name);
+
+  // In cluster_database_iceberg.cc.
+  Task<SqlStatus> create_iceberg(const Requester& requester, statement::Create create);
+  Task<SqlStatus> create_iceberg_sink(const Requester& requester, const Relation& view);
+  SqlStatus complete_iceberg_sink(const Requester& requester, proto::Definition& view) const;
+  Task<SqlResult<iceberg::VersionPtr>> load_iceberg(const Entry& table);
+  Task<SqlResult<std::unique_ptr<RowReader>>> read_iceberg(const Requester& requester,
+                                                           std::shared_ptr<const Entry> table, const Input& input,
+                                                           iceberg::VersionPtr& version);
 
   Flows& flows_;
   FlowClient& client_;
   ViewWatch watch_{flows_, client_};
   KnownRelations known_{flows_.context};
-  DraftKeeper drafts_{flows_};
   parquet::ParquetFiles parquet_{flows_.context};
+  iceberg::Tables iceberg_{flows_.context, parquet_};
+  iceberg::Upkeep upkeep_{iceberg_, flows_.catalog};
+  DraftKeeper drafts_{flows_, iceberg_};
   Semaphore catalog_turn_{1};  // this node's changes of the catalog would refuse one another
 };
 

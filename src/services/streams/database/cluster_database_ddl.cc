@@ -30,18 +30,6 @@ namespace {
 
 using PlannedChange = SqlResult<proto::CatalogChange>;
 
-SqlStatus check_may_create(const Requester& requester, std::string_view name) {
-  if (!requester.role || requester.role->may(Permission::create, named_resource(relation_resources, name))) return {};
-  return sql_error(sqlstate::insufficient_privilege, "permission denied to create relation {}", name);
-}
-
-SqlStatus check_owns_schema(const Requester& requester, const Schema& schema, const std::string& name) {
-  if (!requester.role || requester.role->role() == schema.namespaces.at(name) ||
-      requester.role->may(Permission::drop, named_resource(relation_resources, name)))
-    return {};
-  return sql_error(sqlstate::insufficient_privilege, "must be owner of schema {}", name);
-}
-
 /// Creates a missing topic, as producers do.
 Task<Status> find_or_create_topic(TopicAccess& topics, std::string user, std::string name, Permission permission) {
   const auto found = co_await topics.describe(user, name, permission);
@@ -248,6 +236,19 @@ Task<SqlStatus> write_copy(FlowClient& client, uint32_t flow, StoreId store, pro
 
 }  // namespace
 
+SqlStatus ClusterDatabase::check_may_create(const Requester& requester, std::string_view name) {
+  if (!requester.role || requester.role->may(Permission::create, named_resource(relation_resources, name))) return {};
+  return sql_error(sqlstate::insufficient_privilege, "permission denied to create relation {}", name);
+}
+
+SqlStatus ClusterDatabase::check_owns_schema(const Requester& requester, const Schema& schema,
+                                             const std::string& name) {
+  if (!requester.role || requester.role->role() == schema.namespaces.at(name) ||
+      requester.role->may(Permission::drop, named_resource(relation_resources, name)))
+    return {};
+  return sql_error(sqlstate::insufficient_privilege, "must be owner of schema {}", name);
+}
+
 /// Plans the change for the latest catalog, again if another node was faster. Returns it as it was made: in the draft,
 /// if there is one.
 Task<PlannedChange> ClusterDatabase::change_catalog(Draft* draft, PlanChange plan) {
@@ -318,7 +319,9 @@ Task<SqlStatus> ClusterDatabase::complete_sink(const Requester& requester, proto
   const ServiceContext& context = flows_.context;
   proto::Sink& sink = *view.mutable_sink();
   const bool is_level = context.member.cluster.level() >= feeds_feature_level;
-  if (sink.has_outside() || !sink.directory().empty()) sink.set_writer(context.random.next() | 1);
+  if (!sink.iceberg().empty()) CO_TRY_STATUS(complete_iceberg_sink(requester, view));
+  if (sink.has_outside() || !sink.directory().empty() || !sink.iceberg().empty())
+    sink.set_writer(context.random.next() | 1);
   sink.set_shunned_nodes(shunned_nodes(flows_));
   SinkFit fit;
   if (sink.has_outside()) {
@@ -346,6 +349,10 @@ Task<PlannedChange> ClusterDatabase::prepare_create(const Requester& requester, 
         SqlError(sqlstate::notice, fmt::format("relation \"{}\" already exists, skipping", create.relation.name)));
     co_return schema.begin_change();
   }
+  // create() has seen a relation of that name.
+  if (create.relation.kind == Relation::Kind::table && names_iceberg(create.relation) &&
+      schema.find(create.relation.name) == nullptr)
+    co_return sql_error(sqlstate::undefined_table, "relation \"{}\" was dropped meanwhile", create.relation.name);
   const Entry* replaced = create.or_replace ? schema.find(create.relation.name) : nullptr;
   if (replaced != nullptr) CO_TRY_STATUS(co_await check_replacing(requester, schema, *replaced, create.relation));
   const bool has_formats = co_await gets_formats(flows_.context, create.relation);
@@ -499,8 +506,13 @@ Task<SqlStatus> ClusterDatabase::create(const Requester& requester, statement::C
   CO_TRY_STATUS(check_may_create(requester, create.relation.name));
   for (const auto& used : create.uses) CO_TRY_STATUS(check(requester, Permission::read, *used));
   const bool exists = schema(requester)->find(create.relation.name) != nullptr;
-  const bool is_new_source = create.relation.kind == Relation::Kind::table && !create.relation.options.empty() &&
-                             !(exists && create.if_not_exists);
+  const bool is_table = create.relation.kind == Relation::Kind::table;
+  if (is_table && names_iceberg(create.relation) && !exists)
+    co_return co_await create_iceberg(requester, std::move(create));
+  if (create.relation.kind == Relation::Kind::materialized_view && create.relation.options.contains("iceberg") &&
+      !exists)
+    CO_TRY_STATUS(co_await create_iceberg_sink(requester, create.relation));
+  const bool is_new_source = is_table && !create.relation.options.empty() && !(exists && create.if_not_exists);
   if (is_new_source && names_outside(create.relation)) {
     CO_TRY(create.relation, co_await complete_outside_table(flows_.context, create.relation, user_of(requester)));
   } else if (is_new_source && create.relation.columns.empty() && !exists) {
@@ -536,9 +548,18 @@ Task<SqlStatus> ClusterDatabase::create_schema(const Requester& requester, state
 }
 
 Task<SqlStatus> ClusterDatabase::drop(const Requester& requester, statement::Drop drop) {
+  SchemaPtr before;
+  CO_TRY(const proto::CatalogChange change, co_await drop_definitions(requester, std::move(drop), before));
+  if (requester.draft == nullptr) co_await iceberg_.remove_dropped(*before, change);
+  co_return SqlStatus();
+}
+
+Task<PlannedChange> ClusterDatabase::drop_definitions(const Requester& requester, statement::Drop drop,
+                                                      SchemaPtr& before) {
   std::vector<std::string> notices;
   const auto plan = [&](const Schema& schema) -> PlannedChange {
     TRY(proto::CatalogChange change, plan_drop(schema, drop));
+    before = flows_.catalog.schema();
     notices.clear();
     std::vector<std::string> missing = drop.missing;
     for (const std::string& name : drop.names) {
@@ -560,10 +581,10 @@ Task<SqlStatus> ClusterDatabase::drop(const Requester& requester, statement::Dro
     }
     return change;
   };
-  CO_TRY_STATUS(
-      co_await change_catalog(requester.draft.get(), [&](const Schema& schema) { return finished(plan(schema)); }));
+  CO_TRY(proto::CatalogChange change,
+         co_await change_catalog(requester.draft.get(), [&](const Schema& schema) { return finished(plan(schema)); }));
   for (std::string& text : notices) requester.notify(SqlError(sqlstate::notice, std::move(text)));
-  co_return SqlStatus();
+  co_return change;
 }
 
 Task<SqlStatus> ClusterDatabase::alter(const Requester& requester, statement::Alter alter) {
@@ -591,8 +612,13 @@ Task<SqlStatus> ClusterDatabase::check_draft(const Requester& requester) {
 }
 
 Task<SqlStatus> ClusterDatabase::commit_draft(const Requester& requester) {
-  const auto plan = [&](const Schema&) { return finished(requester.draft->commitment(flows_.catalog.schema())); };
-  CO_TRY_STATUS(co_await change_catalog(nullptr, plan));
+  SchemaPtr before;
+  const auto plan = [&](const Schema&) {
+    before = flows_.catalog.schema();
+    return finished(requester.draft->commitment(before));
+  };
+  CO_TRY(const proto::CatalogChange change, co_await change_catalog(nullptr, plan));
+  co_await iceberg_.remove_dropped(*before, change);
   co_return SqlStatus();
 }
 

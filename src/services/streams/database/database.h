@@ -11,6 +11,10 @@
 
 namespace asterism::streams {
 
+namespace iceberg {
+class TableWrite;
+}
+
 /// By Relation::name.
 using Relations = std::map<std::string, std::shared_ptr<const Relation>, std::less<>>;
 
@@ -122,6 +126,9 @@ class Database {
   /// Writes a Parquet file with the requester's permissions. `rows` yields row lists, and an empty one at their end.
   virtual Task<SqlStatus> write_parquet(const Requester& requester, std::string path, Columns columns,
                                         std::function<Task<SqlResult<Bytes>>()> rows) = 0;
+  /// For changes of an Iceberg table, which write() does not take. Call it before the rows to remove are read.
+  virtual Task<SqlResult<std::shared_ptr<iceberg::TableWrite>>> begin_iceberg_write(
+      const Requester& requester, std::shared_ptr<const Relation> table) = 0;
 
   /// For a materialized view it completes when that is filled.
   virtual Task<SqlStatus> create(const Requester& requester, statement::Create create) = 0;

@@ -49,7 +49,12 @@ Task<void> DraftKeeper::run() {
       co_await changed_.wait();
     }
     // The change is refused if this node's catalog is out of date, as it is when a commit is still on its way.
-    if (!co_await flows_.catalog.change(drop_abandoned())) co_await sleep_for(pauses.next());
+    const std::shared_ptr<const Schema> before = flows_.catalog.schema();
+    const proto::CatalogChange change = drop_abandoned();
+    if (co_await flows_.catalog.change(change))
+      co_await iceberg_.remove_dropped(*before, change);
+    else
+      co_await sleep_for(pauses.next());
   }
 }
 

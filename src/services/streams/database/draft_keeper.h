@@ -5,13 +5,15 @@
 
 #include "services/streams/catalog/draft.h"
 #include "services/streams/flow/flows.h"
+#include "services/streams/iceberg/tables.h"
 
 namespace asterism::streams {
 
 /// The flows must outlive it, and it must outlive its drafts. Used by one core.
 class DraftKeeper {
  public:
-  explicit DraftKeeper(Flows& flows) : flows_(flows), tasks_(flows.context.executor) {}
+  DraftKeeper(Flows& flows, iceberg::Tables& iceberg)
+      : flows_(flows), iceberg_(iceberg), tasks_(flows.context.executor) {}
 
   void start();
   void stop() { tasks_.cancel(); }
@@ -24,6 +26,7 @@ class DraftKeeper {
   Task<void> run();
 
   Flows& flows_;
+  iceberg::Tables& iceberg_;
   std::set<uint64_t> open_;
   WaitQueue changed_;
   TaskGroup tasks_;

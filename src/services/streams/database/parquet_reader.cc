@@ -3,6 +3,8 @@
 #include "services/streams/database/readers.h"
 #include "services/streams/dataflow/graph.h"
 #include "services/streams/flow/row_list.h"
+#include "services/streams/iceberg/bounds.h"
+#include "services/streams/iceberg/columns.h"
 #include "services/streams/parquet/folders.h"
 #include "services/streams/parquet/messages.h"
 #include "services/streams/parquet/parquet_files.h"
@@ -19,6 +21,8 @@ constexpr size_t running_splits_max = 32, split_attempts_max = 4, parquet_page_r
 constexpr size_t merged_bytes_wanted = 256 << 10;
 /// A split that is so far ahead of the query asks for no further piece.
 constexpr size_t split_bytes_ahead = 1 << 20;
+/// To send so much to another node costs far less than to scan it.
+constexpr uint64_t moved_split_bytes_max = 16 << 20;
 /// With the wait for its turn. A node that goes down fails its calls sooner.
 constexpr Duration piece_limit = 10min;
 
@@ -29,9 +33,10 @@ Plan whole_rows_of(const Entry& table, const Input& input) {
 class ParquetReader final : public RowReader {
  public:
   ParquetReader(const ServiceContext& context, const Requester& requester, std::shared_ptr<const Entry> table,
-                const Input& input)
+                const Input& input, std::shared_ptr<const iceberg::Contents> contents)
       : context_(context),
         table_(std::move(table)),
+        contents_(std::move(contents)),
         plan_(input.at_files ? input.at_files : std::make_shared<const Plan>(whole_rows_of(*table_, input))),
         notes_(requester.notes.lock()),
         has_rows_(input.part == Input::Part::rows),
@@ -48,8 +53,10 @@ class ParquetReader final : public RowReader {
   }
 
   Task<SqlResult<Page>> next() override {
-    if (has_rows_ && !listing_) {
-      CO_TRY(listing_, co_await list_files(*context_.neighbours.files, *table_));
+    if (has_rows_ && encoded_plan_.empty()) {
+      if (contents_ == nullptr) {
+        CO_TRY(listing_, co_await list_files(*context_.neighbours.files, *table_));
+      }
       encoded_plan_ = encode_plan(*plan_);
     }
     if (has_rows_ && unread_.empty()) CO_TRY_STATUS(co_await take_rows());
@@ -103,15 +110,28 @@ class ParquetReader final : public RowReader {
     while (started_ < std::clamp(shares_.size() * parquet::ParquetFiles::scans_max, size_t{2}, running_splits_max)) {
       if (started_ < splits_.size())
         tasks_.spawn(run_split(splits_[started_++]));
-      else if (next_file_ < listing_->files.size())
-        CO_TRY_STATUS(co_await add_splits(listing_->files[next_file_++].path));
+      else if (next_file_ < file_count() && contents_ != nullptr)
+        CO_TRY_STATUS(co_await add_iceberg_file(contents_->files[next_file_++]));
+      else if (next_file_ < file_count())
+        CO_TRY_STATUS(co_await add_listed_file(listing_.files[next_file_++].path));
       else
         break;
     }
     co_return SqlStatus();
   }
 
-  Task<SqlStatus> add_splits(const std::string& path) {
+  size_t file_count() const { return contents_ != nullptr ? contents_->files.size() : listing_.files.size(); }
+
+  Task<SqlStatus> add_iceberg_file(const iceberg::Contents::File& file) {
+    co_await yield_now();
+    if (iceberg::excludes(*plan_, *table_, *file.data)) {
+      ++skipped_files_;
+      co_return SqlStatus();
+    }
+    co_return co_await add_splits(file.path, iceberg::scan_of(*table_, file));
+  }
+
+  Task<SqlStatus> add_listed_file(const std::string& path) {
     co_await yield_now();
     const Columns& columns = table_->relation->columns;
     SqlResult<parquet::FolderValues> folders =
@@ -121,15 +141,23 @@ class ParquetReader final : public RowReader {
       ++skipped_files_;
       co_return SqlStatus();
     }
+    wire::Job job;
+    for (const Column& column : columns) *job.add_columns() = parquet::to_wire(column);
+    job.mutable_scan()->mutable_folder_columns()->Add(folders->columns.begin(), folders->columns.end());
+    Row values;
+    for (const uint32_t column : folders->columns) values.push_back(folders->row[column]);
+    append_row(values, *job.mutable_scan()->mutable_folder_values());
+    co_return co_await add_splits(path, std::move(job));
+  }
+
+  /// The job has the columns, and what the scan knows of this file.
+  Task<SqlStatus> add_splits(const std::string& path, wire::Job job) {
     CO_TRY(const auto file, co_await context_.neighbours.files->open(table_->relation->owner, path));
     wire::Request request = parquet::request_for(*table_, path, file->info());
     request.set_query(query_);
+    request.mutable_job()->MergeFrom(job);
     request.mutable_job()->set_kind(wire::Job::SCAN);
     wire::Scan& scan = *request.mutable_job()->mutable_scan();
-    scan.mutable_folder_columns()->Add(folders->columns.begin(), folders->columns.end());
-    Row values;
-    for (const uint32_t column : folders->columns) values.push_back(folders->row[column]);
-    append_row(values, *scan.mutable_folder_values());
 
     std::vector<FileAccess::Block> blocks = file->blocks();
     if (blocks.empty()) blocks.emplace_back();
@@ -142,22 +170,34 @@ class ParquetReader final : public RowReader {
     co_return SqlStatus();
   }
 
-  /// The holder that has got least of this query. Any node can read any file, so this one is the last resort.
+  std::string datacenter_of(NodeId node) const {
+    const NodeInfo* info = context_.member.cluster.node(node);
+    return info != nullptr ? info->place.datacenter : "";
+  }
+
+  /// The holder that has got least of this query, or for a small split another node that has got less. Any node can
+  /// read any file, so this one is the last resort.
   NodeId choose_node(const Split& split, const std::vector<NodeId>& failed) {
     std::optional<NodeId> chosen;
     for (const NodeId holder : split.holders) {
       if (contains(failed, holder) || !context_.member.liveness.up(holder)) continue;
       if (!chosen || shares_[holder].assigned_bytes < shares_[*chosen].assigned_bytes) chosen = holder;
     }
-    const NodeId node = chosen.value_or(context_.self);
-    shares_[node].assigned_bytes += split.request.job().scan().to_byte() - split.request.job().scan().from_byte();
+    const uint64_t bytes = split.request.job().scan().to_byte() - split.request.job().scan().from_byte();
+    NodeId node = chosen.value_or(context_.self);
+    if (chosen && failed.empty() && bytes <= moved_split_bytes_max) {
+      // The query ends with its busiest node.
+      for (const auto& [other, share] : shares_)
+        if (share.assigned_bytes + bytes / 2 < shares_[node].assigned_bytes && share.failures == 0 &&
+            context_.member.liveness.up(other) && datacenter_of(other) == datacenter_of(*chosen))
+          node = other;
+    }
+    shares_[node].assigned_bytes += bytes;
     return node;
   }
 
   Task<Result<wire::Outcome>> ask(NodeId node, wire::Request request, Instant deadline) {
     request.mutable_job()->mutable_scan()->set_plan(encoded_plan_);
-    for (const Column& column : table_->relation->columns)
-      *request.mutable_job()->add_columns() = parquet::to_wire(column);
     CO_TRY(const Bytes answer,
            co_await context_.member.rpc.call(node, parquet::scan_rpc, request.SerializeAsString(), deadline));
     wire::Outcome outcome;
@@ -210,8 +250,8 @@ class ParquetReader final : public RowReader {
 
   void take_notes() const {
     const Relation& table = *table_->relation;
-    notes_->push_back(fmt::format("Files of {}: {}, of which {} are skipped by their folders", table.name,
-                                  listing_ ? listing_->files.size() : 0, skipped_files_));
+    notes_->push_back(fmt::format("Files of {}: {}, of which {} are skipped by their {}", table.name, file_count(),
+                                  skipped_files_, contents_ != nullptr ? "statistics" : "folders"));
     for (const std::string& line : sql::explain(*plan_, {{table.id, table.name}}, {})) notes_->push_back("  " + line);
     for (const auto& [node, share] : shares_) {
       if (share.assigned_bytes == 0) continue;
@@ -226,12 +266,13 @@ class ParquetReader final : public RowReader {
 
   const ServiceContext& context_;
   const std::shared_ptr<const Entry> table_;
+  const std::shared_ptr<const iceberg::Contents> contents_;  // of an Iceberg table
   const std::shared_ptr<const Plan> plan_;
   const std::shared_ptr<std::vector<std::string>> notes_;
   const bool has_rows_;  // errors() of such a table is empty
   const uint64_t query_ = context_.random.next();
   Bytes encoded_plan_;
-  std::optional<FileListing> listing_;
+  FileListing listing_;  // of any other table
   size_t next_file_ = 0, skipped_files_ = 0;
   std::deque<Split> splits_;
   size_t started_ = 0;  // the first of splits_
@@ -245,8 +286,9 @@ class ParquetReader final : public RowReader {
 }  // namespace
 
 std::unique_ptr<RowReader> parquet_reader(const ServiceContext& context, const Requester& requester,
-                                          std::shared_ptr<const Entry> table, const Input& input) {
-  return std::make_unique<ParquetReader>(context, requester, std::move(table), input);
+                                          std::shared_ptr<const Entry> table, const Input& input,
+                                          std::shared_ptr<const iceberg::Contents> contents) {
+  return std::make_unique<ParquetReader>(context, requester, std::move(table), input, std::move(contents));
 }
 
 }  // namespace asterism::streams

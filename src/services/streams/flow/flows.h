@@ -55,6 +55,9 @@ class Flows {
   std::array<uint64_t, flow_count> changes_seen{};
   /// Called at the same times. It must not read the replica.
   std::function<void(uint32_t flow)> on_change = [](uint32_t) {};
+  /// Appends the outbox's entries from state.next_entry() on to the view's Iceberg table, unless it has them. It counts
+  /// the rows that the table cannot have in the state. The view and the state must outlive the task.
+  std::function<Task<SqlStatus>(const Entry& view, std::vector<proto::Outgoing>, proto::SinkState&)> write_to_iceberg;
   GroupSet groups;
 };
 

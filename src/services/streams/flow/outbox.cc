@@ -103,6 +103,10 @@ class RecordForm {
   Bytes value_of(const Row& row) const {
     if (sink_.has_value()) return text_of(row, sink_.value());
     Bytes value;
+    if (!sink_.iceberg().empty()) {
+      append_row(row, value);
+      return value;
+    }
     Row values;
     for (uint32_t column = 0; column < row.size(); ++column) {
       if (!is_hash_) values.push_back(converted(row, column));

@@ -19,7 +19,7 @@ Status update_key_index(const Entry& view, const SortedWeights& rows, Overlay& o
 /// Adds entries for changes that the view's rows and its key index have already. With a key, each key that changed
 /// yields one of its rows, or no value. Otherwise each copy of a row yields a record, retractions first; a queue gets
 /// none of these. Keys and values are JSON objects, but for a sink of keys (FeedSink::Row) and one with Sink.value.
-/// Errors: too_large.
+/// A value for an Iceberg table is append_row(). Errors: too_large.
 Status fill_outbox(const Entry& view, const SortedWeights& rows, WallTime now, proto::Progress& progress,
                    Overlay& overlay);
 /// The same for rows that are only added, in any order, which the records keep. With a key, each row still yields one.

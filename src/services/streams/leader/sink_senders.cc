@@ -109,6 +109,7 @@ Task<Status> SinkSenders::send(const Entry& view, Next next) {
   }
   if (view.definition.sink().has_outside()) co_return co_await send_outside(view, std::move(next));
   if (!view.definition.sink().directory().empty()) co_return co_await send_to_files(view, std::move(next));
+  if (!view.definition.sink().iceberg().empty()) co_return co_await send_to_iceberg(view, std::move(next));
   const StoreId store = view.definition.store();
   const bool awaits_step = refusals_.contains(store) && refusals_.at(store).entry == next.state.next_entry();
   if (awaits_step && !next.is_refused) {
@@ -191,11 +192,11 @@ Task<Status> SinkSenders::send_to_table(const Entry& view, Next& next) {
   co_return Status();
 }
 
-/// The next entry, and those behind it up to about a page.
-Result<std::vector<proto::Outgoing>> SinkSenders::entries_from(StoreId store, Next& next) const {
+/// The next entry, and those behind it up to about so many bytes.
+Result<std::vector<proto::Outgoing>> SinkSenders::entries_from(StoreId store, Next& next, size_t bytes_wanted) const {
   size_t bytes = next.entry.ByteSizeLong();
   std::vector<proto::Outgoing> entries{std::move(next.entry)};
-  while (bytes < page_bytes) {
+  while (bytes < bytes_wanted) {
     proto::Outgoing entry;
     const Bytes key = layout::outgoing(store, next.state.next_entry() + entries.size());
     TRY(const bool exists, group_set::read_record(flows_.replica(flow_)->state(), key, entry));
@@ -220,7 +221,7 @@ Task<void> SinkSenders::find_warning(const Entry& view) {
 Task<Status> SinkSenders::send_outside(const Entry& view, Next next) {
   const StoreId store = view.definition.store();
   proto::SinkState& state = next.state;
-  CO_TRY(std::vector<proto::Outgoing> entries, entries_from(store, next));
+  CO_TRY(std::vector<proto::Outgoing> entries, entries_from(store, next, page_bytes));
   const uint64_t first = state.sent_records();
   std::vector<FeedSink::Row> rows;
   for (proto::Outgoing& entry : entries) {
@@ -249,7 +250,7 @@ Task<Status> SinkSenders::send_outside(const Entry& view, Next next) {
 }
 
 Task<Status> SinkSenders::send_to_files(const Entry& view, Next next) {
-  CO_TRY(const std::vector<proto::Outgoing> entries, entries_from(view.definition.store(), next));
+  CO_TRY(const std::vector<proto::Outgoing> entries, entries_from(view.definition.store(), next, page_bytes));
   const ServiceContext& context = flows_.context;
   CO_TRY(const size_t bytes,
          co_await write_to_files(*context.neighbours.files, context.random, view.definition, entries, next.state));
@@ -257,6 +258,22 @@ Task<Status> SinkSenders::send_to_files(const Entry& view, Next next) {
   // Each write adds to the file's list of pieces.
   if (bytes < page_bytes / 2 && entries.size() < page_bytes / entry_overhead_bytes / 2)
     co_await sleep_for(file_write_pause);
+  co_return Status();
+}
+
+Task<Status> SinkSenders::send_to_iceberg(const Entry& view, Next next) {
+  constexpr size_t commit_bytes_wanted = 8 << 20;
+  CO_TRY(const std::vector<proto::Outgoing> entries, entries_from(view.definition.store(), next, commit_bytes_wanted));
+  if (const SqlStatus written = co_await flows_.write_to_iceberg(view, entries, next.state); !written)
+    co_return fail(ErrorCode::unavailable, "{}", written.error().message);
+  size_t bytes = 0;
+  for (const proto::Outgoing& entry : entries) {
+    pass_entry(entry, next.state);
+    bytes += entry_overhead_bytes + entry.ByteSizeLong();
+  }
+  CO_TRY_STATUS(co_await commit_sink(flows_, view, next.state));
+  // Each commit adds a file and a snapshot.
+  if (bytes < commit_bytes_wanted / 2) co_await sleep_for(file_write_pause);
   co_return Status();
 }
 

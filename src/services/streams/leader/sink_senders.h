@@ -39,10 +39,11 @@ class SinkSenders {
   void note_refusal(const Entry& view, const Next& next);
   Task<Status> send_to_topic(const Entry& view, Next& next);
   Task<Status> send_to_table(const Entry& view, Next& next);
-  Result<std::vector<proto::Outgoing>> entries_from(StoreId store, Next& next) const;
+  Result<std::vector<proto::Outgoing>> entries_from(StoreId store, Next& next, size_t bytes_wanted) const;
   Task<void> find_warning(const Entry& view);
   Task<Status> send_outside(const Entry& view, Next next);
   Task<Status> send_to_files(const Entry& view, Next next);
+  Task<Status> send_to_iceberg(const Entry& view, Next next);
 
   Flows& flows_;
   const uint32_t flow_;

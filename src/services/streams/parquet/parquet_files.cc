@@ -107,7 +107,8 @@ Task<void> ParquetFiles::remove_quietly(std::string user, std::string path) {
   (void)co_await context_.neighbours.files->remove(std::move(user), std::move(path));
 }
 
-Task<SqlStatus> ParquetFiles::write(std::string user, std::string path, Columns columns, RowsToWrite rows) {
+Task<SqlResult<wire::Outcome>> ParquetFiles::write(std::string user, std::string path,
+                                                   std::vector<wire::Column> columns, RowsToWrite rows) {
   FileAccess& files = *context_.neighbours.files;
   if (const auto found = co_await files.find(user, path); path.ends_with('/') || (found && found->directory))
     co_return sql_error(sqlstate::wrong_object_type, "\"{}\" is a directory; name a file in it", path);
@@ -128,8 +129,10 @@ Task<SqlStatus> ParquetFiles::write(std::string user, std::string path, Columns 
   CO_TRY(const auto file, co_await files.create(user, unfinished.path, {}));
 
   SqlStatus of_query;
+  uint64_t bytes = 0;
   const auto serve_call = [&](wire::Call call) -> Task<Result<Bytes>> {
     if (call.has_write()) {
+      bytes += call.write().size();
       CO_TRY_STATUS(co_await file->write(std::move(*call.mutable_write())));
       co_return Bytes();
     }
@@ -140,15 +143,16 @@ Task<SqlStatus> ParquetFiles::write(std::string user, std::string path, Columns 
   };
   wire::Job job;
   job.set_kind(wire::Job::WRITE);
-  for (const Column& column : columns) *job.add_columns() = to_wire(column);
-  const Result<wire::Outcome> outcome = co_await workers_.run(std::move(job), serve_call);
+  job.mutable_columns()->Add(columns.begin(), columns.end());
+  Result<wire::Outcome> outcome = co_await workers_.run(std::move(job), serve_call);
   CO_TRY_STATUS(of_query);
   CO_TRY_STATUS(outcome);
   CO_TRY_STATUS(status_of(*outcome));
   CO_TRY_STATUS(co_await file->close());
   CO_TRY_STATUS(co_await files.rename(user, unfinished.path, path, true));
   unfinished.path.clear();
-  co_return SqlStatus();
+  outcome->set_bytes_written(bytes);
+  co_return std::move(*outcome);
 }
 
 wire::Request request_for(const Entry& table, const std::string& path, const FileAccess::Info& file) {

@@ -31,11 +31,13 @@ class ParquetFiles {
   Task<SqlStatus> check_table(const Entry& table);
 
   /// The file appears when it is complete and durable, and replaces one of that name.
-  Task<SqlStatus> write(std::string user, std::string path, Columns columns, RowsToWrite rows);
+  Task<SqlResult<wire::Outcome>> write(std::string user, std::string path, std::vector<wire::Column> columns,
+                                       RowsToWrite rows);
+  /// Serves a request on this node.
+  Task<Result<wire::Outcome>> read(wire::Request request);
 
  private:
   Task<Result<Bytes>> serve(RpcRequest call);
-  Task<Result<wire::Outcome>> read(wire::Request request);
   Task<SqlResult<std::vector<wire::Column>>> describe(const Entry& table, const FileListing& listing);
   Task<void> remove_quietly(std::string user, std::string path);
 

@@ -179,12 +179,6 @@ MaybeTerm term_of(const Expression& expression, const Terms& row) {
   return compound_term(expression, arguments);
 }
 
-bool can_raise_error(const Expression& expression) {
-  const bool is_fitted = expression.kind == TermKind::fit || expression.kind == TermKind::fit_explicit;
-  return is_fitted || (expression.function != nullptr && expression.function->may_fail) ||
-         std::ranges::any_of(expression.arguments, can_raise_error);
-}
-
 /// Returns whether it has added all. No condition may hide the error of an earlier one.
 bool add_conditions(const op::Map& map, const Terms& row, std::vector<std::string>& conditions) {
   bool has_all = true;
@@ -240,6 +234,12 @@ std::vector<Term> group_terms(const op::Aggregate& aggregate, const Terms& row) 
 }
 
 }  // namespace
+
+bool can_raise_error(const Expression& expression) {
+  const bool is_fitted = expression.kind == TermKind::fit || expression.kind == TermKind::fit_explicit;
+  return is_fitted || (expression.function != nullptr && expression.function->may_fail) ||
+         std::ranges::any_of(expression.arguments, can_raise_error);
+}
 
 std::optional<Term> constant_term(Type type, const Value& value) {
   if (is_null(value)) return std::nullopt;

@@ -18,6 +18,8 @@ struct Term {
 /// By column. None where DuckDB's value is not ours.
 using Terms = std::vector<std::optional<Term>>;
 
+bool can_raise_error(const Expression& expression);
+
 /// None for null, and for a value that DuckDB lacks or compares otherwise.
 std::optional<Term> constant_term(Type type, const Value& value);
 

@@ -10,6 +10,7 @@
 #include "services/streams/leader/leaders.h"
 #include "services/streams/leader/spread_setting.h"
 #include "services/streams/postgres/server.h"
+#include "services/streams/rest_catalog/server.h"
 #include "services/streams/service/cdc_views.h"
 #include "services/streams/service/routes.h"
 #include "services/streams/simulation/workload.h"
@@ -24,13 +25,14 @@ class StreamsService final : public Service, public UserPrograms {
     server_.sessions().disk_bytes_of_others = [this] { return disk_bytes_of_others(); };
   }
 
-  Status listen(std::string_view, const Address& address) override {
+  Status listen(std::string_view port, const Address& address) override {
+    if (port == "iceberg") return rest_catalog_.listen(address);
     port_ = address.port;
     return server_.listen(address);
   }
   void start() override {
+    database_.start([this] { return backup_.has_open_restore(); });
     leaders_.start();
-    database_.start();
     cdc_.start();
     log_keeper_.start();
     if (hints_ != nullptr) hints_->find_hint = [this](std::string_view relation) { return hint_for(relation); };
@@ -41,8 +43,9 @@ class StreamsService final : public Service, public UserPrograms {
     log_keeper_.stop();
     cdc_.stop();
     server_.stop();
-    database_.stop();
+    rest_catalog_.stop();
     leaders_.stop();
+    database_.stop();
     flows_.room.stop();
   }
 
@@ -121,6 +124,7 @@ class StreamsService final : public Service, public UserPrograms {
   LogKeeper log_keeper_{flows_, client_};
   StreamsBackup backup_{flows_, client_};
   PostgresServer server_{context_, database_};
+  iceberg::RestCatalog rest_catalog_{context_, database_};
   CdcViews cdc_{flows_, backup_, server_.sessions()};
 };
 
@@ -136,7 +140,8 @@ ServiceDescriptor describe_streams() {
                      .example = "psql postgres://{}",
                      .use = "opens a prompt for SQL views over topics",
                      .is_dealt = true,
-                     .variables = sql_variables}},
+                     .variables = sql_variables},
+                    {.name = "iceberg", .standard = 8181, .clients = "Iceberg clients", .is_added = true}},
           .settings = {&spread_backlog},
           .resources = {relation_resources},
           .things = "views",

@@ -129,11 +129,20 @@ Task<SqlStatus> Session::fill_new_table(Portal& portal, const statement::Create&
   if (table == nullptr || !requester_.draft->has_created(table->relation->id)) co_return SqlStatus();
   CO_TRY(const auto source, co_await open_rows(portal, *create.rows));
   WriteBuffer part(context_);
-  TableWriter writer(context_, part, table->relation);
+  std::shared_ptr<iceberg::TableWrite> files;
+  if (table->is_iceberg()) {
+    CO_TRY(files, co_await context_.database.begin_iceberg_write(requester_, table->relation));
+  }
+  MemoryShare::Hold held(&context_.memory);
+  TableWriter writer(context_, part, table->relation, {.write = files.get(), .held = &held});
   uint64_t count = 0;
   for (bool has_ended = false; !has_ended;) {
-    CO_TRY(const Rows rows, co_await source->next(rows_per_turn));
-    for (const Row& row : rows) CO_TRY_STATUS(writer.add(row));
+    CO_TRY(Rows rows, co_await source->next(rows_per_turn));
+    for (Row& row : rows) {
+      row.resize(table->relation->columns.size());  // for hidden columns
+      CO_TRY_STATUS(writer.add(row));
+    }
+    CO_TRY_STATUS(co_await writer.pass_on());
     count += rows.size();
     has_ended = rows.empty();
     co_await yield_now();
@@ -142,6 +151,7 @@ Task<SqlStatus> Session::fill_new_table(Portal& portal, const statement::Create&
     part.clear();
     CO_TRY_STATUS(co_await context_.database.write(requester_, std::move(changes), deadline_));
   }
+  if (files != nullptr) CO_TRY_STATUS(co_await files->commit());
   portal.tag = fmt::format("SELECT {}", count);
   co_return SqlStatus();
 }
@@ -158,7 +168,7 @@ Task<SqlStatus> Session::commit_draft() {
 /// Rows and definitions are two commits. The rows come first, so that nobody sees a new table without them, unless
 /// they have columns that their flow does not know yet.
 Task<SqlStatus> Session::commit_with_definitions() {
-  const bool has_rows = !transaction().changes.empty();
+  const bool has_rows = transaction().has_rows();
   if (requester_.draft != nullptr && has_rows && requester_.draft->adds_columns()) {
     CO_TRY_STATUS(co_await commit_draft());
     const SqlStatus written = co_await write_changes();

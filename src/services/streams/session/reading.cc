@@ -88,6 +88,7 @@ Task<SqlStatus> Session::check_current(std::vector<std::shared_ptr<const Relatio
 /// The query is a part of the portal's statement.
 Task<SqlResult<std::unique_ptr<RowSource>>> Session::open_rows(const Portal& portal, const Query& query) {
   CO_TRY_STATUS(check_readable(query.uses));
+  CO_TRY_STATUS(check_not_changed(query));
   std::vector<std::shared_ptr<const Relation>> views;
   for (const auto& relation : query.uses)
     if (relation->kind == Relation::Kind::view) views.push_back(relation);

@@ -55,7 +55,7 @@ class Session {
   /// None between transactions.
   std::optional<Transaction::State> transaction_state() const;
   bool has_uncommitted_changes() const {
-    return requester_.draft != nullptr || (transaction_ && !transaction_->changes.empty());
+    return requester_.draft != nullptr || (transaction_ && transaction_->has_rows());
   }
   Settings& settings() { return settings_; }
   const Requester& requester() const { return requester_; }
@@ -96,6 +96,8 @@ class Session {
   Task<SqlStatus> buffer_changes(Portal& portal, const statement::Write& write, size_t& lookups_left);
   Task<SqlStatus> copy_in(Portal& portal, const statement::CopyIn& copy);
   Task<SqlStatus> write_changes();
+  SqlStatus check_not_changed(const Query& query);
+  Task<SqlResult<std::shared_ptr<iceberg::TableWrite>>> iceberg_changes_for(std::shared_ptr<const Relation> table);
 
   // In defining.cc.
   /// Whether it is CREATE, ALTER or DROP.

@@ -23,6 +23,10 @@ SqlStatus TableWriter::add(const Row& row) {
                      R"(null value in column "{}" of relation "{}" violates not-null constraint)",
                      table_->columns[i].name, table_->name);
   }
+  if (iceberg_.write != nullptr) {
+    iceberg_.write->add(row);
+    return {};
+  }
   TRY_STATUS(buffer_.change(table_, row, 1));
   if (table_->primary_key.empty()) return {};
   Row key;
@@ -30,6 +34,12 @@ SqlStatus TableWriter::add(const Row& row) {
   append_row(key, added_keys_);
   ++added_count_;
   return hold(held_, added_keys_.size());
+}
+
+Task<SqlStatus> TableWriter::pass_on() {
+  if (iceberg_.write == nullptr) co_return SqlStatus();
+  CO_TRY_STATUS(co_await iceberg_.write->write_if_full());
+  co_return hold(*iceberg_.held, iceberg_.write->memory_bytes());
 }
 
 Task<SqlStatus> TableWriter::check_keys(const Requester& requester, size_t& lookups_left) {

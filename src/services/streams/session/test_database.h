@@ -67,6 +67,10 @@ class MemoryDatabase final : public Database {
                                 std::function<Task<SqlResult<Bytes>>()>) override {
     co_return sql_error(sqlstate::feature_not_supported, "this database has no files");
   }
+  Task<SqlResult<std::shared_ptr<iceberg::TableWrite>>> begin_iceberg_write(const Requester&,
+                                                                            std::shared_ptr<const Relation>) override {
+    co_return sql_error(sqlstate::feature_not_supported, "this database has no files");
+  }
 
   Task<SqlStatus> create(const Requester& requester, statement::Create create) override {
     if (create.if_not_exists && schema(requester)->find(create.relation.name) != nullptr) co_return SqlStatus();

@@ -10,6 +10,8 @@ constexpr size_t savepoint_bytes = 8 << 10;
 }  // namespace
 
 SqlStatus Transaction::add_savepoint(const std::string& name, const std::shared_ptr<Draft>& draft) {
+  if (iceberg_changes != nullptr)
+    return sql_error(sqlstate::feature_not_supported, "a transaction that changes an Iceberg table has no savepoints");
   if (savepoints_.size() >= savepoints_max)
     return sql_error(sqlstate::program_limit_exceeded, "a transaction has at most {} savepoints", savepoints_max);
   TRY_STATUS(hold(held_, (savepoints_.size() + 1) * savepoint_bytes));

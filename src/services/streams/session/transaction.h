@@ -20,6 +20,7 @@ class Transaction {
   Transaction(Context& context, Settings& settings)
       : began(context.executor.clock().wall_now()),
         changes(context),
+        held_for_iceberg(&context.memory),
         settings_(settings),
         settings_before_(settings),
         held_(&context.memory),
@@ -35,11 +36,16 @@ class Transaction {
   SqlResult<bool> roll_back_to(const std::string& name, std::shared_ptr<Draft>& draft);
   /// Errors: out_of_memory.
   SqlStatus hold_draft(const Draft& draft) { return hold(held_for_draft_, draft.bytes()); }
+  bool has_savepoints() const { return !savepoints_.empty(); }
+  bool has_rows() const { return !changes.empty() || iceberg_changes != nullptr; }
   void restore_settings() { settings_ = settings_before_; }
 
   State state = State::implicit;
   const WallTime began;
   WriteBuffer changes;
+  /// Instead of those: the changes of one Iceberg table.
+  std::shared_ptr<iceberg::TableWrite> iceberg_changes;
+  MemoryShare::Hold held_for_iceberg;
   bool has_defined = false;        // it has changed relations, in its draft or at once
   std::set<RelationId> redefined;  // the relations that it has altered or dropped
   uint64_t definitions_committed = 0;

@@ -1,6 +1,7 @@
 // A session's statements that change rows.
 #include <algorithm>
 
+#include "engine/base/contains.h"
 #include "engine/base/retry.h"
 #include "services/streams/session/copy_format.h"
 #include "services/streams/session/session.h"
@@ -82,10 +83,37 @@ Task<SqlResult<uint64_t>> add_decoded(Context& context, std::shared_ptr<CopyWork
   const Rows rows = std::exchange(work->rows, {});
   for (const Row& row : rows) CO_TRY_STATUS(writer.add(row));
   CO_TRY_STATUS(std::move(decoded));
+  CO_TRY_STATUS(co_await writer.pass_on());
   co_return rows.size();
 }
 
+std::unexpected<SqlError> beyond_iceberg_transaction(std::string_view what) {
+  SqlError error(sqlstate::feature_not_supported, fmt::format("a transaction that changes an Iceberg table {}", what));
+  error.hint = "Commit each statement by itself.";
+  return std::unexpected(std::move(error));
+}
+
 }  // namespace
+
+/// A query would miss the transaction's own changes of an Iceberg table.
+SqlStatus Session::check_not_changed(const Query& query) {
+  const iceberg::TableWrite* changes = transaction().iceberg_changes.get();
+  if (changes == nullptr || !contains(query.plan.inputs, changes->table().id, &Input::relation)) return {};
+  return beyond_iceberg_transaction("cannot read, update or delete its rows afterwards");
+}
+
+/// Null for any other table. The caller makes it the transaction's.
+Task<SqlResult<std::shared_ptr<iceberg::TableWrite>>> Session::iceberg_changes_for(
+    std::shared_ptr<const Relation> table) {
+  const Transaction& open = transaction();
+  if (open.iceberg_changes != nullptr && open.iceberg_changes->table().id == table->id &&
+      open.iceberg_changes->table().columns == table->columns)
+    co_return open.iceberg_changes;
+  if (open.iceberg_changes == nullptr && !names_iceberg(*table)) co_return nullptr;
+  if (open.has_rows()) co_return beyond_iceberg_transaction("changes no other table");
+  if (open.has_savepoints()) co_return beyond_iceberg_transaction("has no savepoints");
+  co_return co_await context_.database.begin_iceberg_write(requester_, std::move(table));
+}
 
 SqlStatus Session::check_may_write(std::string_view command) const {
   if (settings_.is_read_only())
@@ -100,7 +128,7 @@ Task<SqlStatus> Session::write(Portal& portal, const statement::Write& write, bo
   CO_TRY_STATUS(check_may_write(command_of(write)));
   Transaction& open = transaction();
   CO_TRY_STATUS(context_.database.check(requester_, Permission::write, *write.table));
-  if (is_last && open.state == Transaction::State::implicit && open.changes.empty() && !open.has_defined) {
+  if (is_last && open.state == Transaction::State::implicit && !open.has_rows() && !open.has_defined) {
     const SqlStatus written = co_await write_alone(portal, write);
     // Nothing has taken effect, so the statement may be bound again.
     if (!written) portal.tag.clear();
@@ -121,6 +149,7 @@ Task<SqlStatus> Session::write_alone(Portal& portal, const statement::Write& wri
     const bool was_buffered = status.has_value();
     if (was_buffered) status = co_await write_changes();
     transaction().changes.clear();
+    transaction().iceberg_changes.reset();
     // The error may be that of a table that was dropped and created again.
     if (!was_buffered) CO_TRY_STATUS(co_await check_current({write.table}));
     if (status || context_.executor.now() >= deadline) co_return status;
@@ -133,10 +162,19 @@ Task<SqlStatus> Session::write_alone(Portal& portal, const statement::Write& wri
 }
 
 Task<SqlStatus> Session::buffer_changes(Portal& portal, const statement::Write& write, size_t& lookups_left) {
+  CO_TRY(const auto files, co_await iceberg_changes_for(write.table));
+  if (files != nullptr && write.kind == statement::Write::Kind::truncate) {
+    CO_TRY_STATUS(check_not_changed(write.query));
+    files->remove_all();
+    transaction().iceberg_changes = files;
+    portal.tag = tag_of(write, 0);
+    co_return SqlStatus();
+  }
   CO_TRY(const auto changes, co_await open_rows(portal, write.query));
   portal.tag = command_of(write);
+  transaction().iceberg_changes = files;
   WriteBuffer& buffer = transaction().changes;
-  TableWriter writer(context_, buffer, write.table);
+  TableWriter writer(context_, buffer, write.table, {.write = files.get(), .held = &transaction().held_for_iceberg});
   auto returned = std::make_unique<RowQueue>(context_);
   uint64_t count = 0;
   while (true) {
@@ -147,7 +185,9 @@ Task<SqlStatus> Session::buffer_changes(Portal& portal, const statement::Write& 
     if (buffer.needs_turn()) co_await buffer.wait_for_turn(context_.executor.now() + query_wait_max);
     count += rows.size();
     for (Row& change : rows) CO_TRY_STATUS(apply_change(write, std::move(change), writer, *returned));
+    CO_TRY_STATUS(co_await writer.pass_on());
   }
+  if (files != nullptr) CO_TRY_STATUS(co_await files->keep_other_rows());
   CO_TRY_STATUS(co_await writer.check_keys(requester_, lookups_left));
   portal.rows = std::move(returned);
   portal.tag = tag_of(write, count);
@@ -158,11 +198,13 @@ Task<SqlStatus> Session::copy_in(Portal& portal, const statement::CopyIn& copy) 
   CO_TRY_STATUS(check_may_write("COPY FROM"));
   CO_TRY_STATUS(context_.database.check(requester_, Permission::write, *copy.table));
   CO_TRY_STATUS(co_await check_current({copy.table}));
+  CO_TRY(const auto files, co_await iceberg_changes_for(copy.table));
+  transaction().iceberg_changes = files;
   portal.tag = "COPY";
   const bool is_binary = copy.format.kind == CopyFormat::Kind::binary;
   CO_TRY_STATUS(client_.begin_copy(Client::Copy::in, is_binary, copy.columns.size()));
   WriteBuffer& buffer = transaction().changes;
-  TableWriter writer(context_, buffer, copy.table);
+  TableWriter writer(context_, buffer, copy.table, {.write = files.get(), .held = &transaction().held_for_iceberg});
   const auto work = std::make_shared<CopyWork>(CopyWork{.binding = portal.binding, .decoder = CopyDecoder(copy)});
   CopyDecoder& decoder = work->decoder;
   MemoryShare::Hold held(&context_.memory);
@@ -193,11 +235,18 @@ Task<SqlStatus> Session::copy_in(Portal& portal, const statement::CopyIn& copy) 
 
 /// Writes the transaction's changes. From then on only the database can end the statement, unless the write fails.
 Task<SqlStatus> Session::write_changes() {
-  if (transaction().changes.empty()) co_return SqlStatus();
-  std::vector<TableChanges> tables = co_await transaction().changes.take_all();
-  follow_definitions(*context_.database.schema(requester_), transaction().redefined, tables);
-  is_committing_ = true;
-  const SqlStatus written = co_await context_.database.write(requester_, std::move(tables), deadline_);
+  if (!transaction().has_rows()) co_return SqlStatus();
+  SqlStatus written;
+  if (const std::shared_ptr<iceberg::TableWrite> files = std::move(transaction().iceberg_changes)) {
+    CO_TRY_STATUS(co_await files->write_rest());
+    is_committing_ = true;
+    written = co_await files->commit();
+  } else {
+    std::vector<TableChanges> tables = co_await transaction().changes.take_all();
+    follow_definitions(*context_.database.schema(requester_), transaction().redefined, tables);
+    is_committing_ = true;
+    written = co_await context_.database.write(requester_, std::move(tables), deadline_);
+  }
   if (!written) {
     is_committing_ = false;
     supervisor_.wake_all();

@@ -252,9 +252,11 @@ SqlResult<Statement> bind_create_table(Context& context, const Node& create, std
 SqlResult<Statement> bind_create_table_as(Context& context, const Node& create) {
   const Node into = create["into"];
   TRY_STATUS(create.expect_only({"query", "into", "objtype", "if_not_exists"}));
-  TRY_STATUS(into.expect_only({"rel", "colNames", "onCommit", "skipData"}));
+  TRY_STATUS(into.expect_only({"rel", "colNames", "options", "onCommit", "skipData"}));
   if (create["query"].kind() != "SelectStmt") return unsupported(create, "EXECUTE");
-  TRY(Relation table, new_relation(context, Relation::Kind::table, into["rel"], {}));
+  TRY(Relation table, new_relation(context, Relation::Kind::table, into["rel"], into["options"]));
+  if (!table.options.empty() && !names_iceberg(table))
+    return unsupported(create, "CREATE TABLE AS with other parameters than those of format = 'iceberg'");
   TRY(Rows rows, bind_query(context, create["query"]));
   table.columns = rows.columns;
   for (Column& column : table.columns)

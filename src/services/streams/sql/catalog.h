@@ -83,6 +83,12 @@ inline std::string key_name(const Relation& table) { return fmt::format("{}_pkey
 /// The columns that each stored row has.
 inline size_t first_width(const Relation& table) { return table.columns.size() - table.added_values.size(); }
 
+/// Whether it is a table of columns, or will be one.
+inline bool names_iceberg(const Relation& relation) {
+  const auto format = relation.options.find("format");
+  return format != relation.options.end() && format->second == "iceberg";
+}
+
 /// Relations of other services that need no declaration have such ids, which no definition refers to.
 inline constexpr RelationId first_known_id = RelationId{1} << 61, first_system_id = RelationId{1} << 62;
 constexpr bool is_known(RelationId id) { return id >= first_known_id && id < first_system_id; }

@@ -50,7 +50,8 @@ uint32_t Context::rows_of(const std::shared_ptr<const Relation>& relation) {
   if (relation->plan != nullptr && relation->kind != Relation::Kind::materialized_view) {
     // The plan may be older than some columns of its tables.
     for (const Input& input : relation->plan->inputs)
-      if (const auto table = relation_with(input.relation); table != nullptr && !table->added_values.empty())
+      if (const auto table = relation_with(input.relation);
+          table != nullptr && (!table->added_values.empty() || names_iceberg(*table)))
         rows_of(table);
     rows = graph.insert(*relation->plan);
   } else {

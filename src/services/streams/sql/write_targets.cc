@@ -20,6 +20,7 @@ SqlResult<std::shared_ptr<const Relation>> writable_table(Context& context, cons
     case Relation::Kind::table:
       break;
     case Relation::Kind::source:
+      if (names_iceberg(*relation)) break;
       if (takes_records(*relation) && (action == "insert into" || action == "copy to")) break;
       if (takes_records(*relation)) return refuse("source", "A topic takes only INSERT and COPY.");
       return refuse("source", "Its rows come from a topic or from files. Write to those.");
@@ -42,7 +43,7 @@ SqlResult<std::vector<uint32_t>> target_columns(const Relation& table, const Nod
     const std::string_view name = item.kind() == "String" ? item.text() : item["name"].text();
     const auto place =
         static_cast<uint32_t>(std::ranges::find(table.columns, name, &Column::name) - table.columns.begin());
-    if (place == table.columns.size())
+    if (place == table.columns.size() || (table.columns[place].is_hidden && names_iceberg(table)))
       return error_at(item, sql_error(sqlstate::undefined_column, "column \"{}\" of relation \"{}\" does not exist",
                                       name, table.name));
     const bool is_repeated = std::ranges::count(places, place) > 0;

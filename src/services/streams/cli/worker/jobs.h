@@ -14,6 +14,6 @@ SqlResult<wire::Piece> scan_input(const DuckDb& database, const wire::Job& job);
 /// Once, before write_output(). Errors: unsupported.
 Status prepare_writing(const DuckDb& database);
 /// Writes the rows that the node has. Errors also: those of put_row(), duplicate_column, feature_not_supported.
-SqlStatus write_output(const DuckDb& database, const wire::Job& job);
+SqlResult<wire::Outcome> write_output(const DuckDb& database, const wire::Job& job);
 
 }  // namespace asterism::streams::parquet

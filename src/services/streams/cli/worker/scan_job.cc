@@ -51,6 +51,22 @@ std::vector<wire::Column> columns_of_file(const std::vector<Row>& described) {
   return columns;
 }
 
+/// The places of the file's columns, by their field ids.
+SqlResult<std::map<int64_t, size_t>> input_fields(const DuckDb& database) {
+  const std::string sql = fmt::format(
+      "SELECT CAST(coalesce(num_children, 0) AS BIGINT), CAST(field_id AS BIGINT) FROM parquet_schema('{}')",
+      input_path());
+  TRY(const std::vector<Row> tree, all_rows(database, sql, {{.type = Type::int8}, {.type = Type::int8}}));
+  std::map<int64_t, size_t> places;
+  // The root comes first, and each element before those within it.
+  for (size_t at = 1; at < tree.size();) {
+    if (is_null(tree[at][1]) || !places.emplace(std::get<int64_t>(tree[at][1]), places.size()).second)
+      return sql_error(sqlstate::feature_not_supported, "a file without distinct field ids is not supported");
+    for (int64_t left = 1; left > 0 && at < tree.size(); ++at) left += std::get<int64_t>(tree[at][0]) - 1;
+  }
+  return places;
+}
+
 /// What a table's column has where the file's column, at `place` of a fetched row, has the type `stored`.
 Expression converted_column(size_t place, const DuckType& stored, const Column& column) {
   Expression value = sql::column_at(place, stored.type);
@@ -72,7 +88,7 @@ class PieceScan {
     if (first_ >= end_) return wire::Piece();
     TRY_STATUS(match_columns());
     const Translation translation = translate(plan_, terms_);
-    if (!translation.groups.empty())
+    if (!translation.groups.empty() && job_.scan().deleted_rows().empty())
       if (std::optional<wire::Piece> piece = aggregate(translation)) return std::move(*piece);
     SqlResult<wire::Piece> piece = compute(translation.conditions);
     // The error may be DuckDB's alone, as where a decimal outgrows its digits.
@@ -104,6 +120,19 @@ class PieceScan {
     return {};
   }
 
+  /// None for a column that was added after the file was written.
+  SqlResult<std::optional<size_t>> place_in_file(const std::vector<wire::Column>& of_file, const wire::Column& column) {
+    if (!column.has_field_id()) return find_column(of_file, column.name());
+    if (fields_.empty()) {
+      TRY(fields_, input_fields(database_));
+    }
+    if (fields_.size() != of_file.size()) return sql_error(sqlstate::data_corrupted, "its schema is malformed");
+    if (fields_.contains(column.field_id())) return fields_.at(column.field_id());
+    if (!column.must_be_there()) return std::nullopt;
+    return sql_error(sqlstate::feature_not_supported,
+                     "a file that lacks the column \"{}\" of its partition is not supported", column.name());
+  }
+
   SqlStatus match_columns() {
     TRY(const std::vector<Row> described, input_columns(database_));
     const std::vector<wire::Column> of_file = columns_of_file(described);
@@ -121,8 +150,12 @@ class PieceScan {
         terms_.back() = constant_term(column.type, values_.back().value);
         continue;
       }
-      const std::optional<size_t> found = find_column(of_file, column.name);
-      // A column that was added after the file was written is null.
+      if (job_.columns(place).field_id() == position_field_id) {
+        values_.back() = sql::column_at(0, Type::int8);
+        terms_.back() = fetched_[0];
+        continue;
+      }
+      TRY(const std::optional<size_t> found, place_in_file(of_file, job_.columns(place)));
       if (!found) continue;
       TRY_STATUS(check_readable(of_file[*found], column.type));
       const DuckType stored = type_in_file(of_file[*found]);
@@ -226,6 +259,7 @@ class PieceScan {
         const auto number = static_cast<uint64_t>(std::get<int64_t>(row[0]));
         if (number < next_row) return sql_error(sqlstate::data_corrupted, "its rows are out of order");
         next_row = number + 1;
+        if (is_deleted(job_.scan().deleted_rows(), number)) continue;
         TRY(batch.emplace_back(), table_row(row));
         batch_memory += memory_of(batch.back().row);
         if (batch_memory < batch_memory_wanted) continue;
@@ -247,6 +281,7 @@ class PieceScan {
   Plan plan_;
   uint64_t first_ = 0, end_ = 0;  // the rows that are left of the scan
   size_t file_width_ = 0;
+  std::map<int64_t, size_t> fields_;  // of input_fields()
   std::vector<Term> fetched_{{.sql = "file_row_number", .type = {.type = Type::int8}}};
   // By column of the table.
   std::vector<Expression> values_;  // of a fetched row

@@ -22,7 +22,7 @@ SqlResult<wire::Outcome> do_job(const DuckDb& database, const wire::Job& job) {
   wire::Outcome outcome;
   TRY_STATUS(begin_input(job.file_bytes()));
   if (job.kind() == wire::Job::WRITE) {
-    TRY_STATUS(write_output(database, job));
+    TRY(outcome, write_output(database, job));
   } else if (job.kind() == wire::Job::SCAN) {
     TRY(*outcome.mutable_piece(), scan_input(database, job));
   } else {

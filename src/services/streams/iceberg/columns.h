@@ -1,0 +1,33 @@
+// An Iceberg schema as the columns of a relation, and as those of a worker's job. Pure.
+#pragma once
+
+#include "services/streams/catalog/schema.h"
+#include "services/streams/iceberg/manifests.h"
+#include "services/streams/parquet/parquet.pb.h"
+
+namespace asterism::streams::iceberg {
+
+inline Home home_of(const Entry& table) { return {table.relation->owner, table.definition.source().path()}; }
+
+/// The request of new_metadata() for a table that SQL defines. Its columns get the ids from 1 on, in their order.
+/// Errors: feature_not_supported, duplicate_column, and those of the options.
+SqlResult<json::object> request_to_create(const Relation& table);
+
+/// Gives the definition the fields of the current schema that SQL can have, and the hidden columns _file and _pos. A
+/// column keeps its SQL type and its default while its field keeps its type. Returns whether all earlier columns have
+/// kept their places and types, so that plans for them still hold.
+bool follow_schema(const Metadata& metadata, proto::Definition& table);
+bool has_current_schema(const Metadata& metadata, const Entry& table);
+/// The fields that follow_schema() leaves out, as "name (type)".
+std::vector<std::string> lacking_columns(const Metadata& metadata);
+/// That files of SQL's columns alone, without a partition, suit the table. Errors: feature_not_supported.
+SqlStatus check_writable(const Metadata& metadata);
+
+/// The place of parquet::file_field_id. That of the position follows.
+size_t place_of_file(const Entry& table);
+/// The table has the metadata's current schema.
+std::vector<parquet::wire::Column> columns_to_write(const Entry& table, const Metadata& metadata);
+/// The columns of a scan, and what it knows of this file.
+parquet::wire::Job scan_of(const Entry& table, const Contents::File& file);
+
+}  // namespace asterism::streams::iceberg

@@ -1,0 +1,373 @@
+"""Iceberg tables in SQL, and their REST catalog. These need DuckDB's library.
+
+Other writers: tests/extra/test_iceberg_clients.py"""
+
+import collections
+import concurrent.futures
+import itertools
+import socket
+import threading
+
+import psycopg
+import pytest
+import requests
+from psycopg import errors
+
+from cluster import OTHER_PORT_OFFSET, Cluster, command, wait_until
+from emergency import must, wait_until_all_are_up
+from s3 import PASSWORD, Endpoint, guarded_cluster, keys
+from views import Sql, produce
+
+ICEBERG = "WITH (format = 'iceberg')"
+
+
+@pytest.fixture
+def sql(cluster):
+    with Sql(cluster) as connection:
+        yield connection
+
+
+def rest(cluster, method, path, body=None, node=0, **more):
+    address = f"http://{cluster.nodes[node]['address']}:{cluster.nodes[node]['iceberg']}"
+    return requests.request(method, f"{address}/v1/{path}", json=body, timeout=90, **more)
+
+
+def metadata(cluster, table):
+    answer = rest(cluster, "GET", f"namespaces/public/tables/{table}")
+    assert answer.status_code == 200, answer.text
+    return answer.json()["metadata"]
+
+
+def commit(cluster, table, *updates, requirements=(), **more):
+    return rest(cluster, "POST", f"namespaces/public/tables/{table}", {"requirements": requirements, "updates": updates}, **more)
+
+
+def change_fields(cluster, table, change):
+    now = metadata(cluster, table)
+    fields = change(next(each for each in now["schemas"] if each["schema-id"] == now["current-schema-id"])["fields"])
+    return commit(cluster, table, {"action": "add-schema", "schema": {"type": "struct", "fields": fields}},
+                  {"action": "set-current-schema", "schema-id": -1})
+
+
+def objects(cluster, location):
+    return keys(Endpoint(cluster).boto(), "iceberg", Prefix=location.removeprefix("s3://iceberg/") + "/")
+
+
+def data_files(cluster, table):
+    return [key for key in objects(cluster, metadata(cluster, table)["location"]) if key.endswith(".parquet")]
+
+
+def test_rows_are_written_at_one_node_and_read_at_the_others(cluster, sql):
+    sql(f"CREATE TABLE sales (item int NOT NULL, price numeric(8, 2) DEFAULT 1.5) {ICEBERG}")
+    assert sql("TABLE sales") == []
+    assert sql("INSERT INTO sales (item) VALUES (1) RETURNING price::text") == [("1.50",)]
+    sql("INSERT INTO sales SELECT n % 10, n / 4.0 FROM generate_series(1, 1000) AS n")
+    with sql.connection.cursor().copy("COPY sales FROM STDIN") as copy:
+        copy.write("7\t0.25\n8\t\\N\n")
+    with Sql(cluster, 1) as second, Sql(cluster, 2) as third:
+        assert second("SELECT count(*), count(price), sum(price)::text FROM sales") == [(1003, 1002, "125126.75")]
+        assert second.connection.execute("UPDATE sales SET price = price + 1 WHERE item = 7").rowcount == 101
+        assert third.connection.execute("DELETE FROM sales WHERE item < (SELECT max(item) - 2 FROM sales)").rowcount == 701
+        third(f"CREATE TABLE sevens {ICEBERG} AS SELECT * FROM sales WHERE item = 7")
+    assert sql("SELECT count(*), sum(price)::text FROM sevens") == [(101, "12651.25")]
+    sql("TRUNCATE sales; INSERT INTO sales VALUES (3, 3)")
+    assert sql("SELECT item, _pos, _file LIKE 's3://iceberg/sales-%' FROM sales") == [(3, 0, True)]
+    assert metadata(cluster, "sales")["snapshots"][-1]["summary"]["total-records"] == "1"
+    location = metadata(cluster, "sales")["location"]
+    sql("DROP TABLE sales")
+    assert objects(cluster, location) == []
+
+
+def test_every_type_and_name_comes_back(sql):
+    definition = """a boolean, b smallint, c int, d bigint, e real, f float8, g numeric(38, 10), "it's" varchar(5), "É" text,
+                    "é" bytea, k uuid, l date, m timestamp(3), n timestamptz, o jsonb, p int[], q text[], r numeric(4, 1)[]"""
+    values = """(true, -32768, 1, -9223372036854775808, 'NaN', '-0', -1e27, 'abc', repeat('é', 500), '\\x00ff',
+                 'a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11', 'infinity', '1969-12-31 23:59:59.9996', '2024-03-31 01:30+02',
+                 '{"b": [1.0], "a": null}', '{1,NULL}', '{}', '{1.25}')"""
+    for table, options in ("plain_types", ""), ("types", ICEBERG):
+        sql(f"CREATE TABLE {table} ({definition}) {options}")
+        sql(f"INSERT INTO {table} VALUES {values}; INSERT INTO {table} DEFAULT VALUES; INSERT INTO {table} (c) VALUES (9)")
+        sql(f"DELETE FROM {table} WHERE c = 9")
+
+    def texts(table):
+        with sql.connection.cursor().copy(f"COPY (SELECT * FROM {table} ORDER BY a) TO STDOUT") as copy:
+            return b"".join(map(bytes, copy))
+    assert texts("types") == texts("plain_types")
+
+
+@pytest.mark.parametrize("statement, error, words", [
+    (f"CREATE TABLE u (a int PRIMARY KEY) {ICEBERG}", errors.FeatureNotSupported, "primary key"),
+    (f"CREATE TABLE u (a numeric) {ICEBERG}", errors.FeatureNotSupported, r"numeric\(18, 2\)"),
+    (f"CREATE TABLE u (a interval) {ICEBERG}", errors.FeatureNotSupported, "interval"),
+    (f"CREATE TABLE u (_pos int) {ICEBERG}", errors.DuplicateColumn, "_pos"),
+    ("CREATE TABLE u (a int) WITH (format = 'iceberg', file = '/u')", errors.InvalidParameterValue, "file"),
+    (f"CREATE TABLE u {ICEBERG} AS SELECT 1 / (600000 - n) AS a FROM generate_series(1, 600000) AS n", errors.DivisionByZero, ""),
+    (f"CREATE TABLE kept (a int) {ICEBERG}", errors.DuplicateTable, "kept"),
+    ("CREATE MATERIALIZED VIEW u AS TABLE kept", errors.FeatureNotSupported, "Iceberg"),
+    ("SELECT * FROM changes(kept)", errors.WrongObjectType, "kept"),
+    ("ALTER TABLE kept ADD c int", errors.FeatureNotSupported, "kept"),
+    ("INSERT INTO kept VALUES (2), (NULL)", errors.NotNullViolation, "kept"),
+    ("INSERT INTO kept VALUES (2, 'NaN')", errors.NumericValueOutOfRange, "NaN"),
+    ("INSERT INTO kept (_pos) VALUES (2)", errors.UndefinedColumn, "_pos"),
+    ("INSERT INTO kept SELECT 1 / (600000 - n) FROM generate_series(1, 600000) AS n", errors.DivisionByZero, ""),
+    ("INSERT INTO kept VALUES (2); TABLE kept", errors.FeatureNotSupported, "cannot read"),
+    ("INSERT INTO kept VALUES (2); TRUNCATE kept", errors.FeatureNotSupported, "cannot read"),
+    ("INSERT INTO kept VALUES (2); INSERT INTO plain VALUES (2)", errors.FeatureNotSupported, "no other table"),
+    ("INSERT INTO plain VALUES (2); INSERT INTO kept VALUES (2)", errors.FeatureNotSupported, "no other table"),
+    ("BEGIN; INSERT INTO kept VALUES (2); SAVEPOINT s", errors.FeatureNotSupported, "savepoints"),
+    ("BEGIN; SAVEPOINT s; INSERT INTO kept VALUES (2)", errors.FeatureNotSupported, "savepoints")])
+def test_a_refused_statement_leaves_no_row_and_no_file(cluster, sql, statement, error, words):
+    sql(f"CREATE TABLE IF NOT EXISTS kept (a int NOT NULL, b numeric(3)) {ICEBERG}; CREATE TABLE IF NOT EXISTS plain (a int)")
+    with pytest.raises(error, match=words):
+        sql(statement)
+    sql("ROLLBACK")
+    assert sql("TABLE kept") == sql("TABLE plain") == []
+    s3 = Endpoint(cluster).boto()
+    wait_until(lambda: not data_files(cluster, "kept") + keys(s3, "iceberg", Prefix="u-"), 60, "the files to go", every=0.1)
+
+
+def test_a_transaction_is_one_snapshot_and_repeats_its_reads(cluster, sql):
+    with Sql(cluster, 1) as other:
+        sql(f"BEGIN; CREATE TABLE days (day int) {ICEBERG}; INSERT INTO days VALUES (1), (2); COMMIT")
+        other("BEGIN ISOLATION LEVEL REPEATABLE READ; TABLE days")
+        sql("BEGIN; DELETE FROM days WHERE day = 1")
+        sql.connection.cursor().executemany("INSERT INTO days VALUES (%s)", [(3,), (4,)])
+        sql("COMMIT")
+        assert other("TABLE days ORDER BY 1") == [(1,), (2,)]
+        other("COMMIT; BEGIN; DELETE FROM days; ROLLBACK")
+        assert other("TABLE days ORDER BY 1") == [(2,), (3,), (4,)]
+        assert [each["summary"]["operation"] for each in metadata(cluster, "days")["snapshots"]] == ["append", "overwrite"]
+
+        sql("BEGIN; UPDATE days SET day = 20 WHERE day = 2")
+        other("DELETE FROM days WHERE day = 3")
+        with pytest.raises(errors.SerializationFailure):
+            sql("COMMIT")
+        assert sql("TABLE days ORDER BY 1") == [(2,), (4,)]
+        location = metadata(cluster, "days")["location"]
+        sql("BEGIN; DROP TABLE days; ROLLBACK")
+        assert objects(cluster, location)
+        sql("BEGIN; DROP TABLE days; COMMIT")
+        assert not objects(cluster, location)
+
+
+def test_a_large_insert_becomes_files_that_all_nodes_scan_or_skip(sql):
+    sql(f"CREATE TABLE numbers (n bigint, digest varchar(32)) {ICEBERG}")
+    sql("""INSERT INTO numbers SELECT n, md5(n::text) FROM generate_series(1, 800000) AS half,
+           unnest(ARRAY[2 * half - 1, 2 * half]) AS n""")
+
+    def plan(condition):
+        return "\n".join(line for line, in sql(f"EXPLAIN ANALYZE SELECT count(*), max(digest) FROM numbers WHERE {condition}"))
+    assert "4, of which 0 are skipped" in plan("n > 0") and plan("n > 0").count("splits=") == 3
+    assert "decoded=0" in plan("n > 0") and "aggregated=0" not in plan("n > 0")
+    assert "4, of which 3 are skipped" in plan("n BETWEEN 600000 AND 600010")
+    assert "4, of which 4 are skipped" in plan("digest IS NULL OR digest > 'g'")
+    untouched = sql("SELECT DISTINCT _file FROM numbers WHERE n < 9")
+    sql("DELETE FROM numbers WHERE n = 700000")
+    assert sql("SELECT DISTINCT _file FROM numbers WHERE n < 9") == untouched
+    assert sql("SELECT count(*), sum(n) FROM numbers") == [(1_599_999, 800_000 * 1_600_001 - 700_000)]
+
+
+def test_small_files_are_compacted_and_only_those_of_expired_snapshots_are_removed(cluster, sql):
+    sql("CREATE TABLE small (n int) WITH (format = 'iceberg', history = '0 s')")
+    stranger = metadata(cluster, "small")["location"].removeprefix("s3://iceberg/") + "/data/uncommitted.parquet"
+    Endpoint(cluster).boto().put_object(Bucket="iceberg", Key=stranger, Body=b"of another writer")
+    for n in range(40):
+        sql("INSERT INTO small VALUES (%s)", n)
+
+    def is_tidy():
+        now = metadata(cluster, "small")
+        return len(now["snapshots"]) == 1 and len(data_files(cluster, "small")) - 1 == int(
+            now["snapshots"][0]["summary"]["total-data-files"]) < 8
+    wait_until(is_tidy, 120, "compaction and expiry", every=0.5)
+    assert stranger in data_files(cluster, "small")
+    assert sql("TABLE small ORDER BY 1") == [(n,) for n in range(40)]
+
+
+def test_no_commit_is_lost_among_writers_on_all_nodes_while_one_is_killed(cluster, sql):
+    sql(f"CREATE TABLE ledger (writer int, n int) {ICEBERG}; INSERT INTO ledger VALUES (-1, 0)")
+    outcomes, stop = collections.defaultdict(list), threading.Event()
+
+    def write(writer):
+        with Sql(cluster, writer % 3) as own:
+            for n in itertools.takewhile(lambda _: not stop.is_set() and not own.connection.closed, itertools.count()):
+                row = (writer, n) if n % 2 else None
+                try:
+                    own(f"INSERT INTO ledger VALUES {row}" if row else "UPDATE ledger SET n = n + 1 WHERE writer = -1")
+                    outcomes["done"].append(row)
+                except psycopg.Error as error:
+                    outcomes["unknown" if error.sqlstate in (None, "40003") else "failed"].append(row)
+
+    def wait_for_commits():
+        wanted = len(outcomes["done"]) + 20
+        wait_until(lambda: len(outcomes["done"]) >= wanted, 180, "commits")
+    with concurrent.futures.ThreadPoolExecutor(6) as pool:
+        writers = [pool.submit(write, writer) for writer in range(6)]
+        try:
+            for victim in 1, 0:
+                wait_for_commits()
+                cluster.kill(victim)
+                wait_for_commits()
+                cluster.start(victim)
+                wait_until_all_are_up(cluster)
+        finally:
+            stop.set()
+    assert [each.result() for each in writers] == [None] * 6
+    cluster.kill_all()
+    for node in range(3):
+        cluster.start(node)
+    wait_until_all_are_up(cluster)
+    with Sql(cluster) as after:
+        (_, count), *rows = after("TABLE ledger ORDER BY 1, 2")
+    done, unknown = outcomes["done"], outcomes["unknown"]
+    assert len(set(rows)) == len(rows) and set(done) - {None} <= set(rows) <= set(done + unknown)
+    assert done.count(None) <= count <= (done + unknown).count(None)
+
+
+def test_a_view_archives_a_topic_exactly_once_while_its_nodes_are_killed(cluster):
+    with Sql(cluster) as sql:
+        sql("CREATE TABLE clicks (n int, price numeric(5, 1), more jsonb) WITH (topic = 'clicks')")
+        with pytest.raises(errors.FeatureNotSupported, match="remove rows"):
+            sql("CREATE MATERIALIZED VIEW v WITH (iceberg = 'archive') AS SELECT count(*) FROM clicks")
+        sql("CREATE MATERIALIZED VIEW archiving WITH (iceberg = 'archive') AS TABLE clicks")
+        produce(cluster, "clicks", [{"n": -1, "price": "NaN"}])
+    for turn in range(3):
+        produce(cluster, "clicks", [{"n": n, "more": [n]} for n in range(turn * 5000, (turn + 1) * 5000)])
+        cluster.kill(turn)
+        cluster.start(turn)
+        wait_until_all_are_up(cluster)
+    with Sql(cluster) as sql:
+        sql("REFRESH MATERIALIZED VIEW archiving")
+        wait_until(lambda: sql.status("archiving", "unsent_records") == (0,), 120, "the view's output", every=0.2)
+        assert sql("SELECT n, more FROM archive ORDER BY n") == [(n, [n]) for n in range(15_000)]
+        assert "price" in sql.status("archiving", "problem")[0]
+
+        # As after a commit whose node has died before the flow knew of it: the table is ahead of the view.
+        (name, position), = metadata(cluster, "archive")["properties"].items()
+        assert commit(cluster, "archive", {"action": "set-properties", "updates": {name: str(int(position) + 1)}}).ok
+        for n in 15_000, 15_001:
+            produce(cluster, "clicks", [{"n": n}])
+            sql("REFRESH MATERIALIZED VIEW archiving")
+            wait_until(lambda: sql.status("archiving", "unsent_records") == (0,), 120, "the view's output", every=0.2)
+        assert sql("SELECT n FROM archive WHERE n >= 15000") == [(15_001,)]
+        sql("DROP MATERIALIZED VIEW archiving")
+
+
+def test_columns_follow_the_schema_by_their_field_ids(cluster, sql):
+    sql(f"CREATE TABLE shapes (a int, b text) {ICEBERG}; INSERT INTO shapes VALUES (1, 'x')")
+    sql("CREATE VIEW bs AS SELECT b FROM shapes")
+    added = {"id": 3, "name": "b", "type": "double", "required": False}
+    assert change_fields(cluster, "shapes", lambda fields: [fields[0], {**fields[1], "name": "c"}, added]).ok
+    with Sql(cluster, 1) as other:
+        other("INSERT INTO shapes VALUES (2, 'y', 0.5), (3, 'z', 1)")
+        other("DELETE FROM shapes WHERE a = 3")
+        assert other("SELECT c, b FROM shapes ORDER BY a") == [("x", None), ("y", 0.5)]
+        assert other("TABLE bs ORDER BY 1") == [("x",), ("y",)]
+
+        def promote_and_drop(fields):
+            return [fields[2], {**fields[0], "type": "long"}, {"id": 4, "name": "c", "type": "string", "required": False}]
+        refused = change_fields(cluster, "shapes", promote_and_drop)
+        assert refused.status_code == 400 and "view bs" in refused.text
+        sql("DROP VIEW bs")
+        assert change_fields(cluster, "shapes", promote_and_drop).ok
+        other("INSERT INTO shapes VALUES (NULL, 5000000000, 'new')")
+        assert other("TABLE shapes ORDER BY a") == [(None, 1, None), (0.5, 2, None), (None, 5_000_000_000, "new")]
+        assert other("SELECT count(*) FROM shapes WHERE a = 2") == [(1,)]
+
+        nested = {"id": 5, "name": "m", "required": False, "type": {"type": "struct", "fields": []}}
+        assert change_fields(cluster, "shapes", lambda fields: [*fields, nested]).ok
+        assert len(other("TABLE shapes")) == 3 and "m (struct)" in other.notices[0]
+        with pytest.raises(errors.FeatureNotSupported, match=r"m \(struct\)"):
+            other("DELETE FROM shapes")
+
+
+def test_the_catalog_refuses_what_is_stale_malformed_or_foreign(cluster, sql):
+    sql(f"CREATE TABLE guarded {ICEBERG} AS SELECT 1 AS n")
+    before = metadata(cluster, "guarded")
+    snapshot = {**before["snapshots"][0], "snapshot-id": 7}
+    stale = [{"type": "assert-ref-snapshot-id", "ref": "main", "snapshot-id": None}]
+    assert commit(cluster, "guarded", requirements=stale).json()["error"]["type"] == "CommitFailedException"
+    assert commit(cluster, "guarded", {"action": "add-snapshot", "snapshot": snapshot}).status_code == 409
+    for update in [7, {"action": "dance"}, {"action": "set-location", "location": "s3://other/t"},
+                   {"action": "upgrade-format-version", "format-version": 3}, {"action": "set-current-schema", "schema-id": 9},
+                   {"action": "add-schema", "schema": {"fields": [{"id": 1, "name": "a"}]}},
+                   {"action": "set-properties", "updates": {"a": 1}}]:
+        assert commit(cluster, "guarded", update).status_code == 400, update
+    of_page = {"Origin": "http://elsewhere.test"}
+    assert rest(cluster, "DELETE", "namespaces/public/tables/guarded", headers=of_page).status_code == 403
+    assert rest(cluster, "POST", "namespaces", {"namespace": ["a", "b"]}).status_code == 400
+    assert rest(cluster, "GET", "namespaces/public/views").status_code == 406
+    assert metadata(cluster, "guarded") == before
+
+    latest = rest(cluster, "GET", "namespaces/public/tables/guarded").json()["metadata-location"]
+    registration = {"name": "again", "metadata-location": latest}
+    assert rest(cluster, "POST", "namespaces/public/register", registration).status_code == 409
+    assert rest(cluster, "DELETE", "namespaces/public/tables/guarded").ok
+    assert rest(cluster, "POST", "namespaces/public/register", {**registration, "name": "guarded"}).ok
+    assert sql("TABLE guarded") == [(1,)]
+
+    def set_list(location):
+        number = metadata(cluster, "guarded")["last-sequence-number"] + 1
+        assert commit(cluster, "guarded",
+                      {"action": "add-snapshot", "snapshot": {**snapshot, "snapshot-id": number, "sequence-number": number,
+                                                              "manifest-list": location}},
+                      {"action": "set-snapshot-ref", "ref-name": "main", "type": "branch", "snapshot-id": number}).ok
+    for foreign in "s3://other/list.avro", before["location"] + "/../other/list.avro":
+        set_list(foreign)
+        with pytest.raises(errors.FeatureNotSupported, match="not below its location"):
+            sql("TABLE guarded")
+    set_list("s3://iceberg/" + data_files(cluster, "guarded")[0])
+    with pytest.raises(errors.DataCorrupted, match="Avro"):
+        sql("TABLE guarded")
+    sql("DROP TABLE guarded")
+
+
+def test_a_restore_brings_a_table_back_to_its_backup(tmp_path):
+    with Cluster(tmp_path / "data", nodes=1, port_offset=OTHER_PORT_OFFSET) as cluster, Sql(cluster) as sql:
+        sql(f"CREATE TABLE changed {ICEBERG} AS SELECT 1 AS n; CREATE TABLE dropped {ICEBERG} AS SELECT 2 AS n")
+        must(cluster, "backup", tmp_path / "backup")
+        sql("UPDATE changed SET n = 10; DROP TABLE dropped")
+        must(cluster, "restore", tmp_path / "backup", "--replace")
+        sql("INSERT INTO changed VALUES (3)")
+        assert sql("TABLE changed UNION ALL TABLE dropped ORDER BY 1") == [(1,), (2,), (3,)]
+
+
+def test_roles_have_their_rights_in_the_catalog_and_only_the_owner_has_the_files(tmp_path):
+    with guarded_cluster(tmp_path, ["ada", "bob"], port_offset=OTHER_PORT_OFFSET) as cluster:
+        def grant(text):
+            done = command("cql", "-e", text, "--user", "admin", "--password-file", tmp_path / "password", "--data", cluster.data)
+            assert done.returncode == 0, done.stderr
+
+        def load(*login):
+            return rest(cluster, "GET", "namespaces/public/tables/pay", auth=login or None)
+        grant("GRANT CREATE ON ALL RELATIONS TO ada")
+        with Sql(cluster, user="ada", password=PASSWORD) as ada, Sql(cluster, user="bob", password=PASSWORD) as bob:
+            ada(f"CREATE TABLE pay {ICEBERG} AS SELECT 1 AS cents")
+            assert [load().status_code, load("ada", "wrong").status_code, load("bob", PASSWORD).status_code] == [401, 401, 403]
+            bucket, key = load("ada", PASSWORD).json()["metadata-location"].removeprefix("s3://").split("/", 1)
+            assert bucket == "iceberg-ada" and cluster.endpoint("ada").boto().get_object(Bucket=bucket, Key=key)
+            cluster.endpoint("ada").boto().put_object(Bucket=bucket, Key=key.split("/")[0] + "/data/own", Body=b"")
+            with pytest.raises(Exception, match="AccessDenied"):
+                cluster.endpoint("bob").boto().get_object(Bucket=bucket, Key=key)
+            grant("GRANT SELECT ON RELATION pay TO bob")
+            assert load("bob", PASSWORD).ok and bob("TABLE pay") == [(1,)]
+            assert commit(cluster, "pay", auth=("bob", PASSWORD)).status_code == 403
+            grant("GRANT MODIFY ON RELATION pay TO bob")
+            bob("INSERT INTO pay VALUES (2)")
+            assert ada("SELECT sum(cents) FROM pay") == [(3,)]
+            for method, path, body in [("POST", "/pay", {"updates": [{"action": "set-properties"}]}), ("DELETE", "/pay", None),
+                                       ("POST", "", {"name": "own", "schema": {}})]:
+                assert rest(cluster, method, "namespaces/public/tables" + path, body, auth=("bob", PASSWORD)).status_code == 403
+
+
+def test_the_port_is_off_where_it_is_taken_or_where_the_settings_do_not_name_it(tmp_path):
+    cluster = Cluster(tmp_path / "data", nodes=1, port_offset=OTHER_PORT_OFFSET)
+    with socket.create_server(("127.0.0.1", 8181 + cluster.port_offset)), cluster, Sql(cluster) as sql:
+        assert cluster.nodes[0]["iceberg"] is None
+        sql(f"CREATE TABLE t {ICEBERG} AS SELECT 1 AS n")
+    with cluster:
+        assert len(metadata(cluster, "t")["snapshots"]) == 1
+    settings = cluster.data / "n1/node.toml"
+    settings.write_text("".join(line for line in settings.read_text().splitlines(True) if "iceberg" not in line))
+    with cluster:
+        assert cluster.nodes[0]["iceberg"] is None
+        assert "iceberg_port = 8181" in command("status", "--data", cluster.data).stdout
