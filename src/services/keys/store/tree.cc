@@ -1,6 +1,7 @@
 #include "services/keys/store/tree.h"
 
 #include <algorithm>
+#include <array>
 
 #include "engine/base/assert.h"
 #include "engine/base/large_bytes.h"
@@ -43,14 +44,40 @@ Page::Entry add_to_count(Page& inner, size_t index, int64_t count) {
   return entry;
 }
 
+/// Where the thread keeps a page for the next command on its tree. The root has the number 0.
+Page& kept_page(uint64_t tree, uint64_t number) {
+  thread_local std::array<Page, 128> pages;
+  return pages[(tree * 31 + number) % pages.size()];
+}
+
+/// Comparing the bytes takes a fraction of the time of decoding them, and so no kept page can be out of date.
+Result<Page> decode_page(uint64_t tree, uint64_t number, Bytes bytes) {
+  Page& kept = kept_page(tree, number);
+  if (kept.size() > 0 && kept.bytes() == bytes) return std::exchange(kept, Page());
+  return Page::decode(std::move(bytes));
+}
+
+void keep_page(uint64_t tree, uint64_t number, Page& page) {
+  const bool is_small = page.bytes().capacity() <= 4 * Tree::page_bytes_max;
+  if (page.size() > 0 && is_small) std::swap(kept_page(tree, number), page);
+}
+
 }  // namespace
+
+Tree::~Tree() {
+  if (number_ == 0) return;  // its only page is small
+  keep_page(number_, 0, root_.page);
+  // One short path is that to the end of a list. Other leaves are seldom used twice in a row.
+  for (auto& [number, node] : nodes_)
+    if (!node.page.is_leaf() || nodes_.size() <= 2) keep_page(number_, number, node.page);
+}
 
 Status Tree::load(BytesView saved) {
   nodes_.clear();
   ByteReader in(saved);
   number_ = in.varint();
   pages_made_ = in.varint();
-  TRY(root_.page, Page::decode(Bytes(in.rest())));
+  TRY(root_.page, decode_page(number_, 0, Bytes(in.rest())));
   return {};
 }
 
@@ -99,7 +126,7 @@ Result<Tree::Node*> Tree::node(uint64_t number) {
   TRY(Bytes bytes, read(number));
   // Only long keys make a page so large that the bound on the cached pages is not enough.
   if (bytes.size() > 4 * page_bytes_max) TRY_STATUS(draft_->budget.hold(bytes.size()));
-  TRY(Page decoded, Page::decode(std::move(bytes)));
+  TRY(Page decoded, decode_page(number_, number, std::move(bytes)));
   return &nodes_.try_emplace(number, std::move(decoded)).first->second;
 }
 

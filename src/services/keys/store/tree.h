@@ -26,6 +26,8 @@ class Tree {
   Tree(Draft& draft, uint64_t& counter) : draft_(&draft), counter_(&counter) {}
   Tree(Tree&&) = default;
   Tree& operator=(Tree&&) = default;
+  /// The thread keeps some of its decoded pages for the next command.
+  ~Tree();
 
   /// Takes what save() has written.
   Status load(BytesView saved);

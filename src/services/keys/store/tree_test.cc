@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <deque>
+#include <thread>
 
 #include "engine/runtime/sim/seeded_random.h"
 
@@ -84,6 +85,33 @@ TEST(KeyTree, AListAgreesWithADeque) {
     ASSERT_EQ(tree.size(), model.size());
   }
   EXPECT_TRUE(std::ranges::equal(*saved.reopen().gather(0, model.size()), model, {}, &Tree::Item::value));
+}
+
+TEST(KeyTree, KeptPagesChangeNoStoredByte) {
+  const auto stored_after_changes = [](bool keeps_pages) {
+    sim::SeededRandom random(1);
+    SavedTree saved;
+    Bytes root;
+    for (int step = 0; step < 3000; ++step) {
+      const Bytes key = random_text(random), value = random_text(random);
+      EXPECT_TRUE(random.chance(0.7) ? saved.tree->put(key, value) : saved.tree->remove(key));
+      const bool is_dropped = step > 0 && random.chance(0.1);
+      if (!is_dropped) {
+        root.clear();
+        EXPECT_TRUE(saved.tree->save(root));
+        EXPECT_TRUE(saved.draft->apply_to(saved.map));
+      }
+      if (!keeps_pages) std::jthread([&] { saved.tree.reset(); });
+      saved.draft.emplace(saved.map);
+      EXPECT_TRUE(saved.tree.emplace(*saved.draft, saved.counter).load(root));
+    }
+    EXPECT_TRUE(saved.map.scan("", "\xff", [&](BytesView key, BytesView value) {
+      root.append(key).append(value);
+      return true;
+    }));
+    return root;
+  };
+  EXPECT_TRUE(stored_after_changes(true) == stored_after_changes(false));
 }
 
 TEST(KeyTree, ARankAmongManyCostsAFewPages) {
