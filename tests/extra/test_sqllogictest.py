@@ -1,4 +1,4 @@
-"""The first files of sqllogictest's random queries, as plain queries and as materialized views.
+"""The first files of sqllogictest's random queries, as queries of plain tables and of Iceberg tables, and as materialized views.
 
 ASTERISM_SQLLOGICTEST names sqllogictest's folder `test`. With ASTERISM_SQLLOGICTEST_SAMPLE=N, only N queries of each file run."""
 
@@ -135,6 +135,16 @@ def test_queries(name, script, sql):
     for query in script.queries:
         failures.check(query, "answer", values_of(sql, query.text), query.expected)
     failures.report(f"{name}, as queries", len(script.queries))
+
+
+def test_queries_of_columns(name, script, sql):
+    failures = Failures()
+    sql(f"DROP TABLE {', '.join(script.tables)}")
+    for statement in *(f"{definition} WITH (format = 'iceberg')" for definition in script.definitions), *script.inserts:
+        sql(statement)
+    for query in script.queries:
+        failures.check(query, "answer", values_of(sql, query.text), query.expected)
+    failures.report(f"{name}, over tables of columns", len(script.queries))
 
 
 def check_views(sql, script, queries, failures):
