@@ -20,8 +20,8 @@ def packages(system):
     return re.findall(r"`(\S+)`", re.search(r"With the packages (.*?), (?:in|for) ", section(system), re.S)[1])
 
 
-def block(system):
-    return re.search(r"^```\w+\n(.*?)^```", section(system), re.M | re.S)[1]
+def block(system, language=r"\w+"):
+    return re.search(rf"^```{language}\n(.*?)^```", section(system), re.M | re.S)[1]
 
 
 def settings(system):
