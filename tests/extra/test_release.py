@@ -106,6 +106,12 @@ def use_databases(folder):
     check(folder, "./asterism db export shop shop.sql && grep -x 42 shop.sql", ["42"])
 
 
+def use_columns(folder):
+    sql = "psql -h 127.0.0.1 -p 6875 -qAtc"
+    check(folder, f"""{sql} "CREATE TABLE sales WITH (format = 'iceberg') AS SELECT generate_series(1, 1000) AS n" """)
+    check(folder, f'{sql} "SELECT sum(n) FROM sales"', ["500500"])
+
+
 def take_the_tour(root, program, user):
     place = f"/srv/{user.partition(':')[0]}"
     folder = root / place.lstrip("/")
@@ -118,6 +124,7 @@ def take_the_tour(root, program, user):
             for typed, shown in steps_of_blocks((ROOT / "docs/start/tour.md").read_text()):
                 check(folder, typed, shown)
             use_databases(folder)
+            use_columns(folder)
         finally:
             check(folder, "./asterism down")
     assert "postgresql_programs" not in (folder / "asterism-data/n1/node.toml").read_text()
