@@ -8,6 +8,7 @@
 
 import os
 import pathlib
+import re
 import subprocess
 
 import pytest
@@ -46,8 +47,10 @@ def test_the_catalog_passes_pyicebergs_tests(cluster):
     """Its other catalogs are left out. A namespace has one level here."""
     done = run_pytest(cluster, "tests/integration/test_catalog.py", "-k", "rest_test_catalog", "--disable-warnings",
                       cwd=variable("ASTERISM_PYICEBERG"))
-    print(done.stdout)
-    assert done.returncode == 0 and " passed" in done.stdout
+    assert done.returncode == 0, done.stdout
+    passed, left_out = re.search(r"(\d+) passed, (\d+) skipped", done.stdout).groups()
+    print(f"{passed} of pyiceberg's tests pass")
+    assert int(left_out) == 2, "only those of nested namespaces"
 
 
 def test_spark_and_sql_write_one_table_while_a_node_is_killed(cluster, tmp_path):

@@ -13,6 +13,7 @@ from pathlib import Path
 from suite import SKIPPED
 
 from cluster import Cluster
+from keys import connect
 
 UNITS = ("type/string", "type/incr", "type/list", "type/list-2", "type/list-3", "type/set", "type/zset", "type/hash",
          "type/stream", "type/stream-cgroups", "keyspace", "scan", "expire", "multi", "pubsub", "scripting", "bitops",
@@ -63,6 +64,8 @@ def main() -> int:
     results: list[tuple[str, bool]] = []
     with tempfile.TemporaryDirectory(prefix="asterism-redis-") as folder, Cluster(Path(folder, "data")) as cluster:
         for unit in sys.argv[1:] or UNITS:
+            # A test that fails may leave its limit behind.
+            connect(cluster).config_set("maxmemory", 0)
             results += run_unit(Path(os.environ["ASTERISM_REDIS"]), cluster.nodes[-1], unit)
     unexpected = [name for name, passed in results if not passed and name not in expected]
     passes = sum(passed for _, passed in results)
