@@ -83,6 +83,29 @@ def test_a_setting_splits_groups_that_have_data_and_backups_fit_either_number(tm
         check_filled(other)
 
 
+def test_views_of_a_large_cluster_take_further_flows_and_a_backup_fits_a_small_one(tmp_path):
+    views = range(20)
+
+    def sums(sql):
+        return [sql(f"TABLE sum_{n}") for n in views]
+
+    with Cluster(tmp_path / "data", nodes=17) as cluster, Sql(cluster) as sql:
+        for n in views:
+            sql(f"CREATE TABLE source_{n} (n int) WITH (topic = 'source_{n}')")
+            sql(f"INSERT INTO source_{n} VALUES ({n}), (100)")
+            sql(f"CREATE MATERIALIZED VIEW sum_{n} AS SELECT sum(n) FROM source_{n}")
+        assert len(sql("SELECT * FROM asterism_groups WHERE scope = 'flows/'")) >= len(views)
+        assert sums(sql) == [[(n + 100,)] for n in views]
+        assert command("backup", tmp_path / "backup", "--data", cluster.data, timeout=300).returncode == 0
+    with Cluster(tmp_path / "small") as small:
+        assert command("restore", tmp_path / "backup", "--data", small.data, timeout=300).returncode == 0
+        small.kill(2)
+        with Sql(small) as sql:
+            for n in views:
+                sql(f"INSERT INTO source_{n} VALUES (1000)")
+            wait_until(lambda: sums(sql) == [[(n + 1100,)] for n in views], 60, "the new records")
+
+
 @pytest.mark.long
 def test_steady_transactions_and_dead_letters_let_the_queues_split(tmp_path):
     def publish(client):

@@ -54,7 +54,7 @@ Task<Status> DirectorySection::await_split(uint32_t number, uint32_t depth, Inst
 }
 
 Task<Result<ShardId>> DirectorySection::find_or_create(uint32_t number, Instant deadline) {
-  ASSERT(number < options_.groups || options_.has_node_groups || splits_.index_of(number));
+  ASSERT(number < options_.groups + options_.further || options_.has_node_groups || splits_.index_of(number));
   CO_TRY_STATUS(check_layout(own_layout_));
   if (!ids_.contains(number)) CO_TRY_STATUS(co_await with_deadline(deadline, create(number, deadline)));
   const auto found = ids_.find(number);
@@ -68,7 +68,8 @@ Task<Status> DirectorySection::create(uint32_t number, Instant deadline) {
   if (ids_.contains(number)) co_return check_layout(own_layout_);
   // Below the level the command itself fails, unless this node is merely behind.
   (void)co_await member_.wait_for_level(options_.level, deadline);
-  if (number >= options_.groups) CO_TRY_STATUS(co_await member_.wait_for_level(node_groups_feature_level, deadline));
+  const FeatureLevel of_later_numbers = options_.further > 0 ? splits_feature_level : node_groups_feature_level;
+  if (number >= options_.groups) CO_TRY_STATUS(co_await member_.wait_for_level(of_later_numbers, deadline));
   Create command;
   *command.mutable_layout() = own_layout_;
   command.set_number(number);
@@ -104,7 +105,7 @@ void DirectorySection::note_count(uint32_t count) {
 Result<ShardId> DirectorySection::place(const Create& create, uint64_t index) {
   const std::string scope = options_.name + "/";
   const uint32_t number = create.number();
-  if (number < create.layout().groups() || splits_.index_of(number)) {
+  if (number < create.layout().groups() + options_.further || splits_.index_of(number)) {
     std::vector<NodeId> down;
     for (const uint32_t node : create.down()) down.push_back(NodeId{node});
     return member_.cluster.create_groups(scope, number, 1, GroupSet::replicas, index, down).front();

@@ -11,7 +11,8 @@ namespace asterism {
 
 GroupMachine::GroupMachine(const Context& context)
     : context_(context), stored_(context.store, context.id), service_map_(split_, Bytes(group_set::service_prefix)) {
-  ASSERT(context.number < context.groups || context.has_node_groups || context.splits.index_of(context.number));
+  ASSERT(context.number < context.groups + context.further || context.has_node_groups ||
+         context.splits.index_of(context.number));
 }
 
 Status GroupMachine::restore(BytesView) {

@@ -37,6 +37,7 @@ class GroupMachine : public group::StateMachine {
     uint32_t number = 0;  // within the set
     uint32_t groups = 0;  // of the set
     bool has_node_groups = false;
+    uint32_t further = 0;
     group_set::Splits splits{};
   };
   /// A timer whose command fails with `overloaded` runs again after this time.

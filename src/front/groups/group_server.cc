@@ -32,6 +32,7 @@ group::StateMachine& Server::open(const GroupInfo& group) {
                            .number = group.number,
                            .groups = directory_.stored_groups(),
                            .has_node_groups = options_.has_node_groups,
+                           .further = options_.further,
                            .splits = directory_.splits()});
   replica.errands = std::make_unique<Errands>(member_, caller_, *replica.machine);
   replica.room = std::make_unique<SplitRoom>(member_, directory_, options_.rpc_method, *replica.machine);

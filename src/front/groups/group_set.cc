@@ -62,6 +62,7 @@ struct GroupSet::Parts {
 
 GroupSet::GroupSet(Member& member, Options options, MakeMachine make) {
   ASSERT(options.groups > 0 && options.groups <= group_set::groups_max && options.splitting <= options.groups);
+  ASSERT(options.further == 0 || (options.splitting == 0 && !options.has_node_groups));
   ASSERT(!options.name.empty() && !options.name.contains('/'));
   ASSERT(options.rpc_method != 0 && options.level >= group_set_feature_level);
   parts_ = std::make_unique<Parts>(member, std::move(options), std::move(make));
@@ -91,7 +92,7 @@ std::shared_ptr<GroupMachine> GroupSet::machine(uint32_t group) const { return p
 
 Status GroupSet::check(uint32_t group, std::string_view what, BytesView message) const {
   const std::optional<uint32_t> index = splits().index_of(group);
-  if (index ? *index >= count() : group >= size() && !parts_->options.has_node_groups)
+  if (index ? *index >= count() : group >= size() + parts_->options.further && !parts_->options.has_node_groups)
     return fail(ErrorCode::invalid_argument, "{} has no group {}", parts_->options.name, group);
   return group_set::check_size(what, message);
 }

@@ -37,6 +37,9 @@ class GroupSet {
     bool has_node_groups = false;
     /// So many of the groups, the last ones, split as the cluster grows (docs/internals/group-splits.md).
     uint32_t splitting = 0;
+    /// So many numbers follow `groups`. No key belongs to them: the service chooses them, from splits_feature_level on.
+    /// Not together with the two options above.
+    uint32_t further = 0;
 
     /// Once one of these is in use, they split until count() is at least this.
     uint32_t groups_least = 0;

@@ -132,7 +132,7 @@ std::set<uint32_t> flows_with_log(const Schema& schema, const Plan& plan) {
 }
 
 /// Views of one source share a flow, so that they are read at one step and the source is decoded once.
-uint32_t choose_flow(const Schema& schema, const Plan& plan) {
+uint32_t choose_flow(const Schema& schema, const Plan& plan, uint32_t usable_flows) {
   std::set<uint32_t> of_stored, of_sources;
   std::array<size_t, flow_count> views{};
   for (const Input& input : plan.inputs)
@@ -154,7 +154,7 @@ uint32_t choose_flow(const Schema& schema, const Plan& plan) {
   decoding.erase(flow_of_tables);
   if (decoding.size() >= flows_of_database_max)
     return std::ranges::min(decoding, {}, [&](uint32_t flow) { return views[flow]; });
-  return static_cast<uint32_t>(std::min_element(views.begin() + 1, views.end()) - views.begin());
+  return static_cast<uint32_t>(std::min_element(views.begin() + 1, views.begin() + usable_flows) - views.begin());
 }
 
 /// The views of other flows that the plan reads, directly or not.
@@ -204,7 +204,7 @@ void add_copies(const Schema& schema, const Plan& plan, proto::Definition& view,
   }
 }
 
-SqlResult<proto::Definition> define_materialized(const Schema& schema, const Relation& view) {
+SqlResult<proto::Definition> define_materialized(const Schema& schema, const Relation& view, uint32_t usable_flows) {
   for (const Input& input : view.plan->inputs) {
     if (!schema.find(input.relation)->reads_parquet()) continue;
     SqlError refusal(sqlstate::feature_not_supported,
@@ -214,7 +214,8 @@ SqlResult<proto::Definition> define_materialized(const Schema& schema, const Rel
   }
   proto::Definition definition = definition_of(view);
   const Entry* replaced = schema.find(view.name);
-  definition.set_flow(replaced != nullptr ? replaced->definition.flow() : choose_flow(schema, *view.plan));
+  definition.set_flow(replaced != nullptr ? replaced->definition.flow()
+                                          : choose_flow(schema, *view.plan, usable_flows));
   definition.set_store(view.id);
   if (!names_sink(view)) return definition;
   TRY(*definition.mutable_sink(), sink_of(view));
@@ -242,7 +243,7 @@ SqlStatus add_known_sources(const KnownEntries& known, Relation& view, proto::Ca
   return {};
 }
 
-SqlResult<proto::Definition> define(const Schema& schema, Relation relation, bool has_formats) {
+SqlResult<proto::Definition> define(const Schema& schema, Relation relation, bool has_formats, uint32_t usable_flows) {
   if (relation.kind == Relation::Kind::table) return define_table(std::move(relation), has_formats);
   for (const Input& input : relation.plan->inputs) {
     if (schema.find(input.relation) == nullptr)
@@ -250,7 +251,7 @@ SqlResult<proto::Definition> define(const Schema& schema, Relation relation, boo
     if (input.part != Input::Part::rows)
       return sql_error(sqlstate::feature_not_supported, "a view cannot read errors()");
   }
-  if (relation.kind == Relation::Kind::materialized_view) return define_materialized(schema, relation);
+  if (relation.kind == Relation::Kind::materialized_view) return define_materialized(schema, relation, usable_flows);
   if (!relation.options.empty())
     return sql_error(sqlstate::invalid_parameter_value, "only a materialized view takes parameters");
   return definition_of(relation);
@@ -273,7 +274,7 @@ std::string_view kind_name(Relation::Kind kind) {
 }
 
 SqlResult<proto::CatalogChange> plan_create(const Schema& schema, const statement::Create& create, std::string owner,
-                                            const KnownEntries& known, bool has_formats) {
+                                            const KnownEntries& known, bool has_formats, uint32_t usable_flows) {
   if (schema.find(create.relation.name) != nullptr && !create.or_replace) return name_is_taken(create.relation.name);
   if (!schema.has_namespace(schema_name(create.relation))) return no_such_schema(create.relation.schema);
   for (const auto& used : create.uses)
@@ -284,7 +285,7 @@ SqlResult<proto::CatalogChange> plan_create(const Schema& schema, const statemen
   proto::CatalogChange sources = schema.begin_change();
   TRY_STATUS(add_known_sources(known, relation, sources));
   TRY(const auto with_sources, schema.changed(sources));
-  TRY(proto::Definition definition, define(*with_sources, relation, has_formats));
+  TRY(proto::Definition definition, define(*with_sources, relation, has_formats, usable_flows));
   proto::CatalogChange change = schema.begin_change();
   if (relation.kind == Relation::Kind::materialized_view) add_copies(*with_sources, *relation.plan, definition, change);
   for (proto::Definition& source : *sources.mutable_put()) {

@@ -18,7 +18,8 @@ std::string_view kind_name(Relation::Kind kind);
 /// unnamed source for each known relation that it names. One that replaces another gets its flow: see replacement.h.
 /// Errors: duplicate_table, undefined_table, and those of the options.
 SqlResult<proto::CatalogChange> plan_create(const Schema& schema, const statement::Create& create, std::string owner,
-                                            const KnownEntries& known = {}, bool has_formats = true);
+                                            const KnownEntries& known = {}, bool has_formats = true,
+                                            uint32_t usable_flows = first_flows);
 
 /// The copies for a new view, before it is in the catalog.
 struct ViewCopies {

@@ -9,7 +9,8 @@ namespace asterism::streams {
 /// The number under which a flow keeps the data of a table or a materialized view.
 using StoreId = uint64_t;
 
-inline constexpr uint32_t flow_count = 16;
+/// A cluster of many nodes gives new views further flows than the first ones.
+inline constexpr uint32_t first_flows = 16, flow_count = 256;
 /// It has all tables, so that one write can change several, and the views that depend on a table.
 inline constexpr uint32_t flow_of_tables = 0;
 inline constexpr size_t relations_max = 1000, namespaces_max = 1000;

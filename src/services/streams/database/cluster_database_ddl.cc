@@ -356,7 +356,8 @@ Task<PlannedChange> ClusterDatabase::prepare_create(const Requester& requester, 
   const Entry* replaced = create.or_replace ? schema.find(create.relation.name) : nullptr;
   if (replaced != nullptr) CO_TRY_STATUS(co_await check_replacing(requester, schema, *replaced, create.relation));
   const bool has_formats = co_await gets_formats(flows_.context, create.relation);
-  CO_TRY(proto::CatalogChange change, plan_create(schema, create, user_of(requester), known_.by_id(), has_formats));
+  CO_TRY(proto::CatalogChange change,
+         plan_create(schema, create, user_of(requester), known_.by_id(), has_formats, flows_.usable_count()));
   proto::Definition& definition = *change.mutable_put()->rbegin();
   if (std::ranges::any_of(change.put(), needs_exact_views))
     CO_TRY_STATUS(co_await flows_.context.member.wait_for_level(exact_views_feature_level));

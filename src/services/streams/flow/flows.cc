@@ -11,9 +11,10 @@ Flows::Flows(const ServiceContext& of)
       groups(context.member,
              {.name = "flows",
               .folder = "streams",
-              .groups = flow_count,
+              .groups = first_flows,
               .rpc_method = flow_groups_rpc,
-              .level = streams_feature_level},
+              .level = streams_feature_level,
+              .further = flow_count - first_flows},
              [this](const GroupMachine::Context& group) {
                return std::make_shared<FlowMachine>(group, [this, flow = group.number] {
                  room.note_change();
@@ -42,6 +43,12 @@ NodeId Flows::leader(uint32_t flow) const {
   const ShardId id = groups.id(flow);
   const GroupInfo* group = id == ShardId() ? nullptr : context.member.cluster.groups().find(id);
   return group == nullptr ? NodeId() : context.member.live_leader(*group);
+}
+
+uint32_t Flows::usable_count() const {
+  const ClusterState& cluster = context.member.cluster;
+  if (cluster.level() < group_set::splits_feature_level) return first_flows;
+  return std::min(group_set::Splits{.roots = first_flows}.count_for(cluster.nodes().size()), flow_count);
 }
 
 Task<Status> Flows::create(uint32_t flow) {

@@ -41,6 +41,8 @@ class Flows {
   uint64_t disk_bytes(uint32_t flow, BytesView from, BytesView to) const;
   /// 0 if this node knows none that is up.
   NodeId leader(uint32_t flow) const;
+  /// New views choose among so many flows.
+  uint32_t usable_count() const;
 
   /// Creates the flow's group, if it has none.
   Task<Status> create(uint32_t flow);
