@@ -61,7 +61,9 @@ def watched_cluster(data, **options):
 
 @contextlib.contextmanager
 def measured(cluster, name):
-    """Prints for how much of an event loop's processor time a PING has waited meanwhile, and the longest hold."""
+    """Prints for how much of an event loop's processor time a PING has waited meanwhile, and the longest hold.
+    Yields a list that then gets this wait, in ms."""
+    waits = []
     with contextlib.ExitStack() as stack:
         commands = ([sys.executable, "-S", neighbour.__file__, str(node["pid"]), node["address"], str(node["redis"])]
                     for node in cluster.nodes)
@@ -69,14 +71,14 @@ def measured(cluster, name):
         assert all(each.stdout.readline() for each in pings)
         before, began = collections.Counter(cluster.holds()), time.monotonic()
         try:
-            yield
+            yield waits
         finally:
             printed = [each.communicate()[0] for each in pings]
-    waited_ms = max(map(int, printed))
+    waits.append(max(map(int, printed)))
     elections(cluster)  # a node that has answered has logged its earlier turns
     held = max(collections.Counter(cluster.holds()) - before, default=None)
     longest = ", a hold of %d ms by %s" % held if held else ""
-    print(f"\n{name}: a PING waited {waited_ms} ms{longest} (in {time.monotonic() - began:.1f} s)", end=" ")
+    print(f"\n{name}: a PING waited {waits[0]} ms{longest} (in {time.monotonic() - began:.1f} s)", end=" ")
 
 
 def measure(cluster, name, request, clients=1):

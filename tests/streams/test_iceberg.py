@@ -4,6 +4,7 @@ Other writers: tests/extra/test_iceberg_clients.py"""
 
 import collections
 import concurrent.futures
+import contextlib
 import itertools
 import socket
 import threading
@@ -13,9 +14,10 @@ import pytest
 import requests
 from psycopg import errors
 
-from cluster import OTHER_PORT_OFFSET, Cluster, command, wait_until
+from cluster import OTHER_PORT_OFFSET, Cluster, command, peak_resident_mb, wait_until
 from emergency import must, wait_until_all_are_up
 from s3 import PASSWORD, Endpoint, guarded_cluster, keys
+from stalls import measured
 from views import Sql, produce
 
 ICEBERG = "WITH (format = 'iceberg')"
@@ -167,6 +169,23 @@ def test_a_large_insert_becomes_files_that_all_nodes_scan_or_skip(sql):
     assert sql("SELECT count(*), sum(n) FROM numbers") == [(1_599_999, 800_000 * 1_600_001 - 700_000)]
 
 
+def test_queries_over_ten_times_the_memory_end_and_hold_up_no_ping(tmp_path):
+    memory_mib, rows = 64, 660_000
+    cluster = Cluster(tmp_path / "data", nodes=1, port_offset=OTHER_PORT_OFFSET, memory=memory_mib)
+    with cluster, Sql(cluster) as sql:
+        sql(f"CREATE TABLE wide (n int, body text) {ICEBERG}")
+        # Each row has 1 KiB, and no two are equal.
+        for first in range(0, rows, rows // 66):
+            sql(f"INSERT INTO wide SELECT n, repeat(md5(n::text), 32) FROM generate_series({first + 1}, {first + rows // 66}) n")
+    # The rows of a write wait beside the budget, so the peak is that of a new process.
+    with cluster, Sql(cluster) as sql:
+        with measured(cluster, "queries over 640 MiB") as waits:
+            assert sql("SELECT sum(length(body)) FROM wide") == [(rows * 1024,)]
+            assert sql("SELECT count(*), max(c) FROM (SELECT count(*) c FROM wide GROUP BY body) g") == [(rows, 1)]
+        assert waits[0] < 100
+        assert peak_resident_mb(cluster.nodes[0]["pid"]) < memory_mib + 128
+
+
 def test_small_files_are_compacted_and_only_those_of_expired_snapshots_are_removed(cluster, sql):
     sql("CREATE TABLE small (n int) WITH (format = 'iceberg', history = '0 s')")
     stranger = metadata(cluster, "small")["location"].removeprefix("s3://iceberg/") + "/data/uncommitted.parquet"
@@ -181,6 +200,83 @@ def test_small_files_are_compacted_and_only_those_of_expired_snapshots_are_remov
     wait_until(is_tidy, 120, "compaction and expiry", every=0.5)
     assert stranger in data_files(cluster, "small")
     assert sql("TABLE small ORDER BY 1") == [(n,) for n in range(40)]
+
+
+def test_compaction_waits_for_an_update_and_history_can_be_shortened(cluster, sql):
+    def files():
+        return int(metadata(cluster, "busy")["snapshots"][-1]["summary"]["total-data-files"])
+
+    def add_small_files(table):
+        for n in range(10):
+            other(f"INSERT INTO {table} VALUES ({n})")
+
+    sql(f"CREATE TABLE busy {ICEBERG} AS SELECT -1 AS n")
+    sql(f"CREATE TABLE calm (n int) {ICEBERG}")
+    with Sql(cluster, 1) as other, sql.connection.transaction():
+        sql("UPDATE busy SET n = -2")
+        add_small_files("busy")
+        # One node tends its tables in the order of their names.
+        add_small_files("calm")
+        wait_until(lambda: len(other("SELECT DISTINCT _file FROM calm")) < 8, 60, "the other table's compaction", every=0.5)
+        assert files() == 11
+    wait_until(lambda: files() == 1, 60, "compaction", every=0.5)
+    assert sql("SELECT min(n), count(*) FROM busy") == [(-2, 11)]
+
+    sql("TRUNCATE busy")
+    sql("ALTER TABLE busy SET (history = '0 s', compaction = false)")
+    wait_until(lambda: not data_files(cluster, "busy"), 60, "the removal of the files", every=0.5)
+    sql("ALTER TABLE busy RESET (history)")
+    assert metadata(cluster, "busy")["properties"] == {"asterism.compaction": "false"}
+    for change, error in [("SET (format = 'csv')", errors.InvalidParameterValue), ("ADD m int", errors.FeatureNotSupported),
+                          ("SET (history = '1 year')", errors.InvalidParameterValue)]:
+        with pytest.raises(error):
+            sql(f"ALTER TABLE busy {change}")
+    with pytest.raises(errors.ActiveSqlTransaction), sql.connection.transaction():
+        sql("ALTER TABLE busy RESET (compaction)")
+
+
+def test_a_replaced_file_is_an_error_and_an_earlier_pointer_brings_the_table_back(cluster, sql):
+    s3 = Endpoint(cluster).boto()
+    sql(f"CREATE TABLE mended {ICEBERG} AS SELECT 1 AS n")
+    intact = rest(cluster, "GET", "namespaces/public/tables/mended").json()["metadata-location"].removeprefix("s3://iceberg/")
+    (first,) = data_files(cluster, "mended")
+    sql("INSERT INTO mended SELECT generate_series(2, 1000)")
+    (second,) = set(data_files(cluster, "mended")) - {first}
+    s3.copy_object(Bucket="iceberg", Key=second, CopySource=f"iceberg/{first}")
+    with pytest.raises(errors.DataCorrupted, match="manifest"):
+        sql("SELECT sum(n) FROM mended")
+    s3.put_object(Bucket="iceberg", Key=intact.replace("/metadata/", "/_head/"), Body=b"")
+    sql("INSERT INTO mended VALUES (7)")
+    assert sql("TABLE mended ORDER BY 1") == [(1,), (7,)]
+
+
+def test_a_table_stays_writable_while_a_view_writes_to_it(cluster, sql):
+    sql("CREATE TABLE beats (n int) WITH (topic = 'beats')")
+    sql("CREATE MATERIALIZED VIEW keeping WITH (iceberg = 'heard') AS SELECT n FROM beats")
+    with pytest.raises(errors.DependentObjectsStillExist, match="keeping"):
+        sql("DROP TABLE heard")
+    assert not rest(cluster, "DELETE", "namespaces/public/tables/heard").ok
+    by_n = {"action": "add-spec", "spec": {"fields": [{"source-id": 1, "field-id": 1000, "name": "n", "transform": "identity"}]}}
+    assert "keeping" in commit(cluster, "heard", by_n).json()["error"]["message"]
+    sql("DROP MATERIALIZED VIEW keeping")
+    assert commit(cluster, "heard", by_n).ok
+    sql("DROP TABLE heard")
+
+
+def test_the_first_query_of_a_node_that_starts_succeeds(cluster, sql):
+    def connected():
+        with contextlib.suppress(psycopg.OperationalError):
+            return Sql(cluster, 1)
+
+    sql(f"CREATE TABLE early {ICEBERG} AS SELECT 1 AS n")
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        for _ in range(3):
+            cluster.kill(1)
+            starting = pool.submit(cluster.start, 1)
+            with wait_until(connected, 60, "the port", every=0.001) as first:
+                assert first("TABLE early") == [(1,)]
+            starting.result()
+    wait_until_all_are_up(cluster)
 
 
 def test_no_commit_is_lost_among_writers_on_all_nodes_while_one_is_killed(cluster, sql):
@@ -326,6 +422,11 @@ def test_a_restore_brings_a_table_back_to_its_backup(tmp_path):
         sql(f"CREATE TABLE changed {ICEBERG} AS SELECT 1 AS n; CREATE TABLE dropped {ICEBERG} AS SELECT 2 AS n")
         must(cluster, "backup", tmp_path / "backup")
         sql("UPDATE changed SET n = 10; DROP TABLE dropped")
+        sql("ALTER TABLE changed RENAME TO aside")
+        refused = command("restore", tmp_path / "backup", "--replace", "--data", cluster.data)
+        assert refused.returncode != 0 and "aside has the files" in refused.stderr
+        assert sql("TABLE aside") == [(10,)]
+        sql("ALTER TABLE aside RENAME TO changed")
         must(cluster, "restore", tmp_path / "backup", "--replace")
         sql("INSERT INTO changed VALUES (3)")
         assert sql("TABLE changed UNION ALL TABLE dropped ORDER BY 1") == [(1,), (2,), (3,)]
@@ -357,6 +458,11 @@ def test_roles_have_their_rights_in_the_catalog_and_only_the_owner_has_the_files
             for method, path, body in [("POST", "/pay", {"updates": [{"action": "set-properties"}]}), ("DELETE", "/pay", None),
                                        ("POST", "", {"name": "own", "schema": {}})]:
                 assert rest(cluster, method, "namespaces/public/tables" + path, body, auth=("bob", PASSWORD)).status_code == 403
+            grant("DROP ROLE ada")
+            with pytest.raises(errors.InsufficientPrivilege, match="its owner ada"):
+                bob("TABLE pay")
+            grant("CREATE ROLE ada WITH LOGIN = true")
+            assert bob("SELECT sum(cents) FROM pay") == [(3,)]
 
 
 def test_the_port_is_off_where_it_is_taken_or_where_the_settings_do_not_name_it(tmp_path):

@@ -247,8 +247,8 @@ Task<Status> BackupRestore::restore_service(std::vector<const Part*> parts, cons
 Task<Status> BackupRestore::send_part(Transfer transfer) {
   const Part& part = transfer.part;
   const bool may_exist = choice_.replace || choice_.only_missing || part.service == interrupted_service_;
-  // Not all buckets can be replaced.
-  const bool checks_kinds = choice_.replace && part.service == "files" && !resumes_;
+  // Not all buckets can be replaced, and not all Iceberg tables.
+  const bool checks_kinds = choice_.replace && (part.service == "files" || part.service == "streams") && !resumes_;
   transfer.has_ended = transfer.checks && may_exist && !checks_kinds;
   if (!transfer.has_ended) {
     CO_TRY(BackupMessage opened,

@@ -39,6 +39,8 @@ def test_each_reads_and_writes_all_types_of_the_other():
     for condition, count in [("g == '-1.25'", 1), ("g > '0.00'", 0), ("l < '1970-01-01'", 1), ("c > 3", 0), ("b IS NULL", 0)]:
         assert len(list(catalog.load_table("public.types").scan(row_filter=condition).plan_files())) == count, condition
     table = catalog.load_table("public.types")
+    sql("CREATE TABLE listed WITH (format = 'iceberg') AS SELECT 1 AS n")
+    assert len(catalog.load_table("public.listed").inspect.entries()) == 1
     table.append(table.scan().to_arrow().cast(table.schema().as_arrow()))
     assert sql("TABLE types") == [row, row]
     assert sql("SELECT count(*) FROM types WHERE g = -1.25 AND h > 1 AND l < '1970-01-01' AND m > '2027-01-01'") == [(2,)]

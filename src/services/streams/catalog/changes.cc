@@ -388,6 +388,7 @@ SqlResult<proto::CatalogChange> plan_alter(const Schema& schema, const statement
   *definition.mutable_columns() = wanted.columns();
   *definition.mutable_defaults() = wanted.defaults();
   definition.set_added_values(wanted.added_values());
+  if (!alter.parameters.empty()) *definition.mutable_options() = wanted.options();
   return change;
 }
 

@@ -138,6 +138,14 @@ const Entry* Schema::iceberg_table_in(std::string_view folder) const {
   return nullptr;
 }
 
+std::vector<const Entry*> Schema::views_writing_to(const Entry& table) const {
+  if (!table.is_iceberg()) return {};
+  std::vector<const Entry*> views;
+  for (const auto& [id, entry] : entries)
+    if (entry->definition.sink().iceberg() == table.definition.source().path()) views.push_back(entry.get());
+  return views;
+}
+
 std::string Schema::properties_of(std::string_view name) const {
   const auto found = namespace_properties.find(name);
   return found == namespace_properties.end() ? "" : found->second;

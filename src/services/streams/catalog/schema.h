@@ -68,6 +68,8 @@ struct Schema {
   const Entry* find(RelationId id) const;
   const Entry* find(std::string_view name) const;
   const Entry* iceberg_table_in(std::string_view folder) const;
+  /// None unless it is an Iceberg table.
+  std::vector<const Entry*> views_writing_to(const Entry& table) const;
   std::string properties_of(std::string_view name) const;
   bool has_namespace(std::string_view name) const { return name == public_schema || namespaces.contains(name); }
   bool is_reserved(StoreId store) const { return store >= reserved_first && store < reserved_end; }

@@ -2,6 +2,7 @@
 
 #include <set>
 
+#include "engine/base/contains.h"
 #include "services/streams/database/sink_cuts.h"
 #include "services/streams/flow/layout.h"
 #include "services/streams/flow/pair_list.h"
@@ -66,6 +67,20 @@ Status check_names_free(const Schema& schema, const proto::CatalogChange& saved)
   for (const proto::Definition& definition : saved.put())
     if (definition.copied_for() == 0 && schema.find(definition.name()) != nullptr)
       return exists_already("the SQL relation " + definition.name());
+  return {};
+}
+
+/// The restore of its files would roll a renamed Iceberg table back, and two tables would then have one folder.
+Status check_folders_free(const Schema& schema, const proto::CatalogChange& saved) {
+  for (const proto::Definition& definition : saved.put()) {
+    if (definition.source().format() != proto::Source::ICEBERG) continue;
+    const Entry* present = schema.iceberg_table_in(definition.source().path());
+    if (present == nullptr || contains(saved.put(), present->relation->name, &proto::Definition::name)) continue;
+    return fail(ErrorCode::invalid_argument,
+                "the Iceberg table {0} has the files of the backup's table {1}. Copy it by CREATE TABLE AS if you need "
+                "its present rows, and then drop {0} or rename it back",
+                present->relation->name, definition.name());
+  }
   return {};
 }
 
@@ -162,11 +177,12 @@ Task<SqlStatus> StreamsBackup::save_flow(const Schema& schema, uint32_t flow, st
 
 Task<Status> StreamsBackup::check(RestoreOrder order, BackupReader& heads) {
   CO_TRY(const std::optional<BackupRecord> head, co_await heads.next_head());
-  if (!head || order.replace) co_return Status();
+  if (!head) co_return Status();
   proto::CatalogChange saved;
   CO_TRY_STATUS(group_set::parse(head->value, saved));
   CO_TRY_STATUS(co_await flows_.catalog.sync());
-  co_return check_names_free(*flows_.catalog.schema(), saved);
+  CO_TRY_STATUS(check_folders_free(*flows_.catalog.schema(), saved));
+  co_return order.replace ? Status() : check_names_free(*flows_.catalog.schema(), saved);
 }
 
 Task<Status> StreamsBackup::restore(RestoreOrder order, BackupReader& in) {
@@ -175,6 +191,7 @@ Task<Status> StreamsBackup::restore(RestoreOrder order, BackupReader& in) {
   proto::CatalogChange saved;
   CO_TRY_STATUS(group_set::parse(head->value, saved));
   CO_TRY_STATUS(co_await flows_.catalog.sync());
+  CO_TRY_STATUS(check_folders_free(*flows_.catalog.schema(), saved));
   if (!order.replace) CO_TRY_STATUS(check_names_free(*flows_.catalog.schema(), saved));
 
   proto::CatalogChange reservation = flows_.catalog.schema()->begin_change();

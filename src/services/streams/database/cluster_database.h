@@ -97,6 +97,7 @@ class ClusterDatabase final : public Database {
   Task<SqlStatus> create_iceberg(const Requester& requester, statement::Create create);
   Task<SqlStatus> create_iceberg_sink(const Requester& requester, const Relation& view);
   SqlStatus complete_iceberg_sink(const Requester& requester, proto::Definition& view) const;
+  Task<SqlStatus> set_iceberg_parameters(const Requester& requester, const statement::Alter& alter);
   Task<SqlResult<iceberg::VersionPtr>> load_iceberg(const Entry& table);
   Task<SqlResult<std::unique_ptr<RowReader>>> read_iceberg(const Requester& requester,
                                                            std::shared_ptr<const Entry> table, const Input& input,

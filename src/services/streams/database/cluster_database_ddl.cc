@@ -577,6 +577,11 @@ Task<PlannedChange> ClusterDatabase::drop_definitions(const Requester& requester
       const Relation& relation = *schema.find(id)->relation;
       const bool is_named = contains(drop.names, drop.of_schemas ? relation.schema : relation.name);
       if (is_named) TRY_STATUS(check(requester, Permission::drop, relation));
+      for (const Entry* view : schema.views_writing_to(*schema.find(id)))
+        if (!contains(change.removed(), view->relation->id))
+          return sql_error(sqlstate::dependent_objects_still_exist,
+                           "cannot drop table {} because view {} writes to it; drop the view first", relation.name,
+                           view->relation->name);
       if (!is_named || drop.of_schemas)
         notices.push_back(fmt::format("drop cascades to {} {}", kind_name(relation.kind), relation.name));
     }
@@ -596,6 +601,7 @@ Task<SqlStatus> ClusterDatabase::alter(const Requester& requester, statement::Al
     CO_TRY_STATUS(co_await flows_.context.member.wait_for_level(everyday_sql_feature_level));
   if (alter.relation->kind == Relation::Kind::source && alter.altered.columns.size() > alter.relation->columns.size())
     CO_TRY_STATUS(co_await complete_added_columns(flows_.context, alter, user_of(requester)));
+  if (!alter.parameters.empty()) CO_TRY_STATUS(co_await set_iceberg_parameters(requester, alter));
   const auto plan = [&](const Schema& schema) { return finished(plan_alter(schema, alter)); };
   CO_TRY_STATUS(co_await change_catalog(requester.draft.get(), plan));
   co_return SqlStatus();

@@ -7,6 +7,7 @@
 #include "services/streams/database/readers.h"
 #include "services/streams/iceberg/columns.h"
 #include "services/streams/iceberg/table_write.h"
+#include "services/streams/iceberg/updates.h"
 #include "services/streams/iceberg/view_output.h"
 
 namespace asterism::streams {
@@ -147,9 +148,28 @@ Task<SqlStatus> ClusterDatabase::follow_iceberg_schema(std::string folder) {
   co_return SqlStatus();
 }
 
+Task<SqlStatus> ClusterDatabase::set_iceberg_parameters(const Requester& requester, const statement::Alter& alter) {
+  // A rollback could not take the table's commit back.
+  if (requester.draft != nullptr)
+    co_return sql_error(sqlstate::active_sql_transaction, "ALTER TABLE ... SET cannot run inside a transaction block");
+  const SchemaPtr seen = schema(requester);
+  CO_TRY(const Entry* table, entry_of(*seen, *alter.relation));
+  CO_TRY(const boost::json::array updates, iceberg::updates_for_options(alter.altered, alter.parameters));
+  const auto edit = [&](iceberg::VersionPtr latest,
+                        std::vector<std::string>&) -> Task<SqlResult<std::optional<iceberg::Metadata>>> {
+    co_return iceberg::updated(latest->metadata, updates, iceberg_.now_ms());
+  };
+  CO_TRY_STATUS(co_await iceberg_.commit(iceberg::home_of(*table), edit));
+  co_return SqlStatus();
+}
+
 /// A change of the schema is two commits, and its node may have ended between them.
 Task<SqlResult<iceberg::VersionPtr>> ClusterDatabase::load_iceberg(const Entry& table) {
-  CO_TRY(const iceberg::VersionPtr version, co_await iceberg_.load(iceberg::home_of(table)));
+  SqlResult<iceberg::VersionPtr> loaded = co_await iceberg_.load(iceberg::home_of(table));
+  if (!loaded && loaded.error().state == sqlstate::insufficient_privilege)
+    loaded.error().hint = fmt::format("The files of table {} are read as its owner {}, who must exist and may log in.",
+                                      table.relation->name, table.relation->owner);
+  CO_TRY(const iceberg::VersionPtr version, std::move(loaded));
   if (iceberg::has_current_schema(version->metadata, table)) co_return version;
   CO_TRY_STATUS(co_await follow_iceberg_schema(version->home.folder));
   co_return sql_error(sqlstate::undefined_table, "the columns of table {} have changed meanwhile",

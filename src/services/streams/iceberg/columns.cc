@@ -69,17 +69,19 @@ std::optional<Column> column_of_field(const json::object& field) {
   return column;
 }
 
+constexpr std::string_view compaction_property = "asterism.compaction";
+constexpr std::string_view history_property = "history.expire.max-snapshot-age-ms";
+
 SqlResult<json::object> properties_of_options(const Relation& table) {
   json::object properties;
   TRY(const bool is_compacted, flag_option(table, "compaction", true));
-  if (!is_compacted) properties["asterism.compaction"] = "false";
+  if (!is_compacted) properties[compaction_property] = "false";
   if (!table.options.contains("history")) return properties;
   TRY(const Value history, parse_text(Type::interval, option(table, "history")));
   const auto& span = std::get<Interval>(history);
   if (span.months != 0 || span.days < 0 || span.microseconds < 0)
     return sql_error(sqlstate::invalid_parameter_value, "history is a time without months and years, such as '7 days'");
-  properties["history.expire.max-snapshot-age-ms"] =
-      std::to_string(span.days * (microseconds_per_day / 1000) + span.microseconds / 1000);
+  properties[history_property] = std::to_string(span.days * (microseconds_per_day / 1000) + span.microseconds / 1000);
   return properties;
 }
 
@@ -130,6 +132,19 @@ SqlResult<json::object> request_to_create(const Relation& table) {
   object_to_edit(request, "schema")["fields"] = std::move(fields);
   TRY(request["properties"], properties_of_options(table));
   return request;
+}
+
+SqlResult<json::array> updates_for_options(const Relation& table, const std::vector<std::string>& names) {
+  TRY(const json::object properties, properties_of_options(table));
+  json::object set{{"action", "set-properties"}}, reset{{"action", "remove-properties"}};
+  for (const std::string& name : names) {
+    const std::string_view key = name == "history" ? history_property : compaction_property;
+    if (const json::value* value = properties.if_contains(key))
+      object_to_edit(set, "updates")[key] = *value;
+    else
+      array_to_edit(reset, "removals").emplace_back(key);
+  }
+  return json::array{set, reset};
 }
 
 bool follow_schema(const Metadata& metadata, proto::Definition& table) {
@@ -232,6 +247,7 @@ parquet::wire::Job scan_of(const Entry& table, const Contents::File& file) {
     sent.set_field_id(id);
     sent.set_must_be_there(contains(file.partition_fields, id));
   }
+  job.set_listed_bytes(static_cast<uint64_t>(file.data->bytes));
   parquet::wire::Scan& scan = *job.mutable_scan();
   scan.add_folder_columns(static_cast<uint32_t>(place_of_file(table)));
   append_row({file.data->location}, *scan.mutable_folder_values());

@@ -12,6 +12,8 @@ inline Home home_of(const Entry& table) { return {table.relation->owner, table.d
 /// The request of new_metadata() for a table that SQL defines. Its columns get the ids from 1 on, in their order.
 /// Errors: feature_not_supported, duplicate_column, and those of the options.
 SqlResult<json::object> request_to_create(const Relation& table);
+/// The updates of a commit that give the table these of its options, or their defaults. Errors: those of the options.
+SqlResult<json::array> updates_for_options(const Relation& table, const std::vector<std::string>& names);
 
 /// Gives the definition the fields of the current schema that SQL can have, and the hidden columns _file and _pos. A
 /// column keeps its SQL type and its default while its field keeps its type. Returns whether all earlier columns have

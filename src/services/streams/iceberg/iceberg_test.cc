@@ -178,6 +178,14 @@ TEST_F(IcebergTable, ASnapshotExpiresByTheTimeAtWhichItWasReplaced) {
   EXPECT_THAT(expired_snapshots(metadata_, 99 * day_ms), IsEmpty());
 }
 
+TEST_F(IcebergTable, NoHistoryKeepsMoreThanTheNewestTwoThousandSnapshots) {
+  EXPECT_EQ(update(R"([{"action": "set-properties", "updates": {"history.expire.max-snapshot-age-ms": "9999999"}}])"),
+            "");
+  for (int id = 1; id <= 2002; ++id)
+    array_to_edit(metadata_, "snapshots").push_back(json::object{{"snapshot-id", id}, {"timestamp-ms", day_ms}});
+  EXPECT_THAT(expired_snapshots(metadata_, day_ms), ElementsAre(1, 2));
+}
+
 TEST_F(IcebergTable, StatisticsSkipAFileOnlyIfItYieldsNothing) {
   const auto table = Entry::read(definition_).value();
   parquet::wire::Outcome outcome;

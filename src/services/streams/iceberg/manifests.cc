@@ -18,7 +18,8 @@ struct RangeMap {
   int id, key_id;  // the value's id follows the key's
   std::optional<Part> Range::* part;
 };
-constexpr RangeMap<int64_t> count_maps[] = {{"value_counts", 109, 119, &Range::values},
+constexpr RangeMap<int64_t> count_maps[] = {{"column_sizes", 108, 117, &Range::bytes},
+                                            {"value_counts", 109, 119, &Range::values},
                                             {"null_value_counts", 110, 121, &Range::nulls},
                                             {"nan_value_counts", 137, 138, &Range::nans}};
 constexpr RangeMap<Bytes> bound_maps[] = {{"lower_bounds", 125, 126, &Range::lower},
@@ -126,6 +127,8 @@ json::object record_of_entry(const ManifestEntry& entry) {
                       {"partition", json::object()},
                       {"record_count", entry.file.rows},
                       {"file_size_in_bytes", entry.file.bytes}};
+  // pyiceberg's inspect.entries() fails where it is null.
+  array_to_edit(stored, "column_sizes");
   for (const auto& [id, range] : entry.file.ranges) {
     for (const auto& map : count_maps)
       if (range.*map.part)

@@ -17,7 +17,7 @@ struct DataFile {
   enum class Content : uint8_t { rows = 0, position_deletes = 1, equality_deletes = 2 };
   /// What is known of a field's values. Bounds are in Iceberg's binary form.
   struct Range {
-    std::optional<int64_t> values{}, nulls{}, nans{};
+    std::optional<int64_t> bytes{}, values{}, nulls{}, nans{};
     std::optional<Bytes> lower{}, upper{};
     bool operator==(const Range&) const = default;
   };

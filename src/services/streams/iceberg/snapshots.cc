@@ -152,6 +152,8 @@ std::vector<const Contents::File*> files_to_compact(const Metadata& metadata, co
 std::set<int64_t> expired_snapshots(const Metadata& metadata, int64_t now_ms) {
   // Iceberg's default; but a commit each second would then make the metadata too large.
   constexpr int64_t usual_age_ms = 5 * 86'400'000, crowded_age_ms = 600'000, uncrowded_snapshots_max = 100;
+  // Whatever age is chosen: each commit writes them all, and the metadata has a limit.
+  constexpr int64_t snapshots_max = 2000;
   if (property(metadata, "gc.enabled") == "false") return {};
   std::set<int64_t> named;
   const json::object& refs = object_member(metadata, "refs");
@@ -180,7 +182,8 @@ std::set<int64_t> expired_snapshots(const Metadata& metadata, int64_t now_ms) {
         replaced_at_ms.contains(id) ? replaced_at_ms.at(id) : integer_member(*snapshot, "timestamp-ms");
     --newer;
     const int64_t age_ms = chosen_age_ms.value_or(newer >= uncrowded_snapshots_max ? crowded_age_ms : usual_age_ms);
-    if (newer >= kept && !named.contains(id) && since_ms <= now_ms - age_ms) expired.insert(id);
+    const bool is_old = since_ms <= now_ms - age_ms || newer >= snapshots_max;
+    if (newer >= kept && !named.contains(id) && is_old) expired.insert(id);
   }
   return expired;
 }

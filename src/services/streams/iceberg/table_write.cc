@@ -46,7 +46,15 @@ SqlResult<EncodedSnapshot> encode_snapshot(const Metadata& metadata, NextSnapsho
 
 }  // namespace
 
-TableWrite::~TableWrite() { tables_.remove_later(base_->home.owner, std::move(own_files_)); }
+TableWrite::~TableWrite() {
+  if (!announcement_.empty()) own_files_.push_back(announcement_);
+  tables_.remove_later(base_->home.owner, std::move(own_files_));
+}
+
+Task<SqlStatus> TableWrite::hold_off_compaction() {
+  CO_TRY(announcement_, co_await tables_.announce_rewrite(base_->home));
+  co_return SqlStatus();
+}
 
 void TableWrite::add(const Row& row) {
   if (unwritten_.empty() || unwritten_.back().size() >= row_list_bytes_wanted) unwritten_.emplace_back();
@@ -140,6 +148,10 @@ Task<SqlStatus> TableWrite::check_conflicts(const Version& latest, const Manifes
   CO_TRY_STATUS(check_writable(latest.metadata));
   if (position_ && property(latest.metadata, position_->name) != position_->before) co_return conflict("position");
   if (change_.removed.empty()) co_return SqlStatus();
+  if (yields_) {
+    CO_TRY(const bool must_yield, co_await tables_.is_being_rewritten(base_->home));
+    if (must_yield) co_return conflict("rows");
+  }
   // The new files would bring back rows that those deletes remove.
   CO_TRY(const auto before, co_await tables_.manifests(base_->home, current_snapshot(base_->metadata)));
   if (delete_manifests_among(*before) != delete_manifests_among(manifests)) co_return conflict("delete files");

@@ -32,11 +32,15 @@ class TableWrite {
   void add(const Row& row);
   /// Call it between batches of rows. Errors of all tasks: those of Tables and of ParquetFiles.
   Task<SqlStatus> write_if_full();
+  /// Call it before the rows to remove are read. No compaction then makes the commit fail, but one that is just ending.
+  Task<SqlStatus> hold_off_compaction();
   /// Finds the row by its hidden columns. Errors: program_limit_exceeded.
   SqlStatus remove(const Row& row);
   /// Makes the change a compaction of this file, among others.
   void rewrite(const Contents::File& file);
-  /// Call it after the last of those two. Errors also: serialization_failure.
+  /// The commit then fails while another write holds off compaction.
+  void yield_to_rewrites() { yields_ = true; }
+  /// Call it after the last of remove() and rewrite(). Errors also: serialization_failure.
   Task<SqlStatus> keep_other_rows();
   /// All rows that the table has at the commit, but those that this one adds.
   void remove_all() { change_.removes_all = true; }
@@ -61,7 +65,9 @@ class TableWrite {
   std::map<std::string, Bytes> removed_rows_;  // by their files' locations; see parquet::is_deleted()
   uint64_t removed_bytes_ = 0;
   FileChange change_;
+  bool yields_ = false;
   std::optional<Position> position_;
+  std::string announcement_;            // see Tables::announce_rewrite()
   std::vector<std::string> own_files_;  // which no snapshot can have
 };
 

@@ -32,6 +32,7 @@ std::string bucket_path_of(std::string_view owner) {
 
 /// Iceberg's tools leave a folder with such a name alone.
 std::string pointer_folder(const Home& home) { return home.folder + "/_head"; }
+std::string rewrites_folder(const Home& home) { return home.folder + "/_rewrites"; }
 std::string pointer_path(const Version& version) { return pointer_folder(version.home) + "/" + version.name; }
 
 std::unexpected<SqlError> error_of_file(std::string_view path, SqlError error) {
@@ -125,6 +126,28 @@ Task<SqlStatus> Tables::write_file(Home home, std::string path, Bytes content) {
   if (!content.empty()) CO_TRY_STATUS(co_await file->write(std::move(content)));
   CO_TRY_STATUS(co_await file->close());
   co_return SqlStatus();
+}
+
+Task<SqlResult<std::string>> Tables::announce_rewrite(Home home) {
+  const std::string path = fmt::format("{}/{}-{}", rewrites_folder(home), now_ms(), new_uuid());
+  CO_TRY_STATUS(co_await files().make_directory(home.owner, path));
+  co_return path;
+}
+
+Task<SqlResult<bool>> Tables::is_being_rewritten(Home home) {
+  // Its node may have died, and a table that a view fills needs compaction before it has too many files.
+  constexpr int64_t announcement_ms = 30 * 60'000;
+  const Result<FileAccess::Page> page = co_await files().list(home.owner, rewrites_folder(home), "");
+  if (!page && page.error().code == ErrorCode::not_found) co_return false;
+  CO_TRY_STATUS(page);
+  bool is_announced = false;
+  for (const auto& [name, info] : page->entries) {
+    if (std::strtoll(name.c_str(), nullptr, 10) > now_ms() - announcement_ms)
+      is_announced = true;
+    else
+      remove_later(home.owner, {rewrites_folder(home) + "/" + name});
+  }
+  co_return is_announced;
 }
 
 Task<void> Tables::remove(std::string owner, std::vector<std::string> paths) {

@@ -46,6 +46,12 @@ class Tables {
   Task<SqlStatus> scan(Home home, std::string path, parquet::wire::Job job, std::vector<bool> needed,
                        std::function<Task<SqlStatus>(Bytes rows)> take);
 
+  /// Tells the upkeep of all nodes that a statement rewrites files, until the returned path is removed or half an hour
+  /// has passed.
+  Task<SqlResult<std::string>> announce_rewrite(Home home);
+  /// Also removes the announcements that have run out.
+  Task<SqlResult<bool>> is_being_rewritten(Home home);
+
   Task<SqlStatus> write_file(Home home, std::string path, Bytes content);
   // These three leave a file where they cannot remove it.
   Task<void> remove(std::string owner, std::vector<std::string> paths);

@@ -106,8 +106,17 @@ Task<SqlStatus> Upkeep::compact(std::shared_ptr<const Entry> table) {
   if (!has_current_schema(version->metadata, *table)) co_return SqlStatus();
   CO_TRY_STATUS(check_writable(version->metadata));
   CO_TRY(const auto contents, co_await tables_.contents(version));
+  const std::vector<const Contents::File*> small = files_to_compact(version->metadata, *contents);
+  if (small.empty()) co_return SqlStatus();
   TableWrite write(tables_, table, version);
-  for (const Contents::File* file : files_to_compact(version->metadata, *contents)) write.rewrite(*file);
+  // Statements that overlap without a pause must not let the table reach its limit.
+  if (contents->files.size() < table_files_max / 2) {
+    CO_TRY(const bool must_yield, co_await tables_.is_being_rewritten(version->home));
+    // That statement's commit brings the next upkeep.
+    if (must_yield) co_return SqlStatus();
+    write.yield_to_rewrites();
+  }
+  for (const Contents::File* file : small) write.rewrite(*file);
   CO_TRY_STATUS(co_await write.keep_other_rows());
   co_return co_await write.commit();
 }

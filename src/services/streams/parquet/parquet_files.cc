@@ -9,7 +9,7 @@ namespace asterism::streams::parquet {
 
 namespace {
 
-constexpr Duration write_turn_wait_max = 30s, description_limit = 60s, cancellation_poll = 100ms;
+constexpr Duration write_turn_wait_max = 30s, start_wait_max = 15s, description_limit = 60s, cancellation_poll = 100ms;
 
 Task<Result<Semaphore::Permit>> take_write_turn(Semaphore& turns) { co_return co_await turns.acquire(); }
 
@@ -18,6 +18,11 @@ Task<Result<Semaphore::Permit>> take_write_turn(Semaphore& turns) { co_return co
 ParquetFiles::ParquetFiles(const ServiceContext& context)
     : context_(context), workers_(context.executor, context.programs), tasks_(context.executor) {
   context.member.rpc.handle(scan_rpc, [this](RpcRequest call) { return serve(std::move(call)); });
+}
+
+void ParquetFiles::start() {
+  is_running_ = true;
+  started_.wake_all();
 }
 
 void ParquetFiles::stop() {
@@ -30,6 +35,8 @@ void ParquetFiles::stop() {
 Task<Result<Bytes>> ParquetFiles::serve(RpcRequest call) {
   wire::Request request;
   if (!request.ParseFromString(call.payload)) co_return fail(ErrorCode::corrupt, "a malformed request for a scan");
+  // The port takes statements a moment before the service starts, and their last resort is this node.
+  if (!is_running_ && call.from == context_.self) (void)co_await with_timeout(start_wait_max, woken(started_));
   if (!is_running_) co_return fail(ErrorCode::unavailable, "the node does not serve streams");
   const uint64_t query = request.query();
   if (request.cancels()) {
@@ -50,6 +57,9 @@ Task<Result<wire::Outcome>> ParquetFiles::read(wire::Request request) {
   CO_TRY(const auto file, co_await context_.neighbours.files->open(request.user(), request.path()));
   if (file->info().id != request.file_id() || file->info().version != request.file_version())
     co_return outcome_of({sqlstate::serialization_failure, "it has changed while it was read"});
+  if (request.job().has_listed_bytes() && request.job().listed_bytes() != file->info().bytes)
+    co_return outcome_of({sqlstate::data_corrupted, fmt::format("it has {} bytes, and the table's manifest says {}",
+                                                                file->info().bytes, request.job().listed_bytes())});
   uint64_t bytes_read = 0;
   const auto serve_read = [&](wire::Call call) {
     const size_t bytes = std::min(call.read().bytes(), FileAccess::read_bytes_max);

@@ -22,7 +22,7 @@ class ParquetFiles {
 
   /// The context must outlive it.
   explicit ParquetFiles(const ServiceContext& context);
-  void start() { is_running_ = true; }
+  void start();
   void stop();
 
   /// Those of the table's first file, and of its folders. The table must outlive the task, here and in check_table().
@@ -43,6 +43,7 @@ class ParquetFiles {
 
   const ServiceContext& context_;
   bool is_running_ = false;
+  WaitQueue started_;
   Workers workers_;
   /// Apart, because a write waits for the scans of its query, and other definitions wait for a description.
   Semaphore scans_{scans_max}, writes_{writes_max}, descriptions_{1};

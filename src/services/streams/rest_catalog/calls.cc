@@ -237,6 +237,14 @@ bool only_changes_rows(const json::object& body) {
   });
 }
 
+SqlStatus check_views_can_write(const Schema& schema, const Entry& table, const Metadata& metadata) {
+  const std::vector<const Entry*> views = schema.views_writing_to(table);
+  const SqlStatus writable = views.empty() ? SqlStatus() : check_writable(metadata);
+  if (writable) return {};
+  return sql_error(sqlstate::dependent_objects_still_exist, "view {} writes to the table, and {}",
+                   views.front()->relation->name, writable.error().message);
+}
+
 Task<RestAnswer> commit_table(RestCall& call) {
   if (has_item_with(call.body, "requirements", "type", "assert-create")) {
     RestAnswer created = co_await create_staged_table(call);
@@ -257,6 +265,8 @@ Task<RestAnswer> commit_table(RestCall& call) {
     };
     CO_TRY(std::optional<Metadata> metadata, co_await call.compute(std::move(job)));
     if (metadata) CO_TRY_STATUS(ClusterDatabase::plan_following(*schema_for(call), *table, *metadata));
+    if (metadata && check_writable(latest->metadata))
+      CO_TRY_STATUS(check_views_can_write(*schema_for(call), *table, *metadata));
     co_return metadata;
   };
   CO_TRY(const VersionPtr version, co_await tables.commit(home_of(*table), edit));

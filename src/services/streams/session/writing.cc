@@ -170,6 +170,10 @@ Task<SqlStatus> Session::buffer_changes(Portal& portal, const statement::Write& 
     portal.tag = tag_of(write, 0);
     co_return SqlStatus();
   }
+  if (files != nullptr && write.kind != statement::Write::Kind::insert) {
+    CO_TRY_STATUS(check_not_changed(write.query));
+    CO_TRY_STATUS(co_await files->hold_off_compaction());
+  }
   CO_TRY(const auto changes, co_await open_rows(portal, write.query));
   portal.tag = command_of(write);
   transaction().iceberg_changes = files;

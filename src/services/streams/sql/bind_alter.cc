@@ -37,6 +37,9 @@ SqlResult<Statement> altered(Context& context, const Node& statement, std::strin
 
 SqlStatus check_plain_table(const Relation& relation) {
   if (relation.kind == Relation::Kind::table) return {};
+  if (names_iceberg(relation))
+    return unsupported({}, fmt::format("this change of the Iceberg table \"{}\"", relation.name),
+                       "SQL renames it, and sets history and compaction. Spark and pyiceberg change its columns.");
   return unsupported({}, fmt::format("a change of the columns of \"{}\", which is no plain table,", relation.name),
                      "Create another one. A topic can have several tables, with different columns.");
 }
@@ -117,6 +120,26 @@ SqlStatus alter_column(Context& context, Alter& alter, const Node& command, std:
   return {};
 }
 
+bool names_parameters(const Node& command) {
+  return command["subtype"].text() == "AT_SetRelOptions" || command["subtype"].text() == "AT_ResetRelOptions";
+}
+
+SqlStatus set_parameters(Alter& alter, const std::vector<Node>& commands) {
+  for (const Node& command : commands) {
+    for (const Node& option : command["def"].items()) {
+      const std::string name(option["defname"].text());
+      if (option["defnamespace"] || (name != "history" && name != "compaction"))
+        return error_at(option, sql_error(sqlstate::invalid_parameter_value,
+                                          "of an Iceberg table's parameters, only history and compaction can change"));
+      alter.parameters.push_back(name);
+      alter.altered.options.erase(name);
+      if (command["subtype"].text() == "AT_ResetRelOptions") continue;
+      TRY(alter.altered.options[name], option_text(option));
+    }
+  }
+  return {};
+}
+
 void move_to(Relation& relation, std::string_view schema, std::string name) {
   relation.schema = schema == public_schema ? "" : schema;
   relation.name = full_name(schema, name);
@@ -153,6 +176,8 @@ SqlResult<Statement> bind_set_schema(Context& context, const Node& move) {
 SqlResult<Statement> bind_alter_table(Context& context, const Node& statement, std::string_view text) {
   return altered(context, statement, statement["objtype"].text(), [&](Alter& alter) -> SqlStatus {
     const std::vector<Node> commands = statement["cmds"].items();
+    if (names_iceberg(alter.altered) && std::ranges::all_of(commands, names_parameters))
+      return set_parameters(alter, commands);
     const auto adds_bare_column = [](const Node& command) {
       return command["subtype"].text() == "AT_AddColumn" && !command["def"]["constraints"];
     };

@@ -102,6 +102,8 @@ struct Alter {
   Relation altered;
   bool is_move = false;  // the new name must be free, even if it is the old one
   std::vector<std::string> notices{};
+  /// Of an Iceberg table: the options of `altered` that SET or RESET has named.
+  std::vector<std::string> parameters{};
 };
 
 /// REFRESH MATERIALIZED VIEW.
