@@ -417,20 +417,29 @@ def file_operations(kind: str) -> Load:
     return load
 
 
-def s3_operations(kind: str) -> Load:
+def s3_operations(kind: str, is_flat: bool = False) -> Load:
     def load(target: Target) -> int:
+        bucket = next(NAMES)
+        if is_flat:
+            target.command("fs", "bucket", bucket, "--flat")
         told = output("env", "AWS_ACCESS_KEY_ID=any", "AWS_SECRET_ACCESS_KEY=any", target.build / "files_load", f"s3-{kind}",
-                      target.address("s3"), f"/{next(NAMES)}", 3, 1 if "large" in kind else 32)
+                      target.address("s3"), f"/{bucket}", 3, 1 if "large" in kind else 32)
         return int(json.loads(told)["operations"])
     return load
 
 
-def s3_by_sdk(target: Target) -> int:
-    """With checksums and signatures in headers; listings, copies, an upload in parts, and deletions."""
+def s3_by_sdk(target: Target, is_flat: bool = False) -> int:
+    """With checksums and signatures in headers; listings, copies, an upload in parts, and deletions. A flat bucket is
+    encrypted too."""
     s3 = boto3.client("s3", "us-east-1", endpoint_url=f"http://{target.address('s3')}", aws_access_key_id="any",
                       aws_secret_access_key="any")
     bucket, keys = next(NAMES), [f"folder{number % 5}/{number}" for number in range(target.scaled(1200))]
-    s3.create_bucket(Bucket=bucket)
+    if is_flat:
+        target.command("fs", "bucket", bucket, "--flat")
+        s3.put_bucket_encryption(Bucket=bucket, ServerSideEncryptionConfiguration={
+            "Rules": [{"ApplyServerSideEncryptionByDefault": {"SSEAlgorithm": "AES256"}}]})
+    else:
+        s3.create_bucket(Bucket=bucket)
     for key in keys:
         s3.put_object(Bucket=bucket, Key=key, Body=b"x" * 1000, Metadata={"by": "load"}, ChecksumAlgorithm="CRC32")
         s3.head_object(Bucket=bucket, Key=key)
@@ -515,7 +524,11 @@ ANALYSES = ["SELECT rank() OVER w, lag(price) OVER w, sum(price) OVER w FROM {} 
             "SELECT unnest(array_agg(id ORDER BY id)), string_agg(name, ','), count(DISTINCT price), stddev(price), "
             "percentile_cont(0.5) WITHIN GROUP (ORDER BY id) FROM {} WHERE id < 3000 GROUP BY name",
             "SELECT date_trunc('hour', at AT TIME ZONE 'Europe/Oslo'), to_date(to_char(at, 'YYYY-MM-DD'), 'YYYY-MM-DD'), "
-            "jsonb_build_object('n', name) ->> 'n', upper(name) ~ 'E1', round(price * 1.25, 1), name LIKE '%e1%' FROM {}"]
+            "jsonb_build_object('n', name) ->> 'n', upper(name) ~ 'E1', round(price * 1.25, 1), name LIKE '%e1%' FROM {}",
+            "SELECT name, at::time, corr(price, id), sum(sin(id)) FROM {} GROUP BY ROLLUP (name, at::time)",
+            "SELECT to_char(price, '9,999.99'), jsonb_set(to_jsonb(t), ARRAY['id'], '0') - 'at', regexp_count(name, '[0-9]') "
+            "FROM {} t",
+            "WITH RECURSIVE r (n) AS (SELECT 1 UNION SELECT id FROM r JOIN {} ON id / 2 = n) SELECT count(*) FROM r"]
 
 
 def analyses(target: Target) -> int:
@@ -547,6 +560,20 @@ def formats(target: Target) -> int:
     return len(tables) * count
 
 
+def columns(target: Target) -> int:
+    """An Iceberg table is written, scanned, joined and changed, and a topic is scanned by its leaders."""
+    table, count = next(NAMES), target.scaled(200_000)
+    with connect_sql(target) as sql:
+        sql.execute(f"CREATE TABLE {table} WITH (format = 'iceberg') AS {numbered_rows(count)}")
+        sql.execute(f"CREATE TABLE {table}_in ({ROW}) WITH (topic = '{table}')")
+        sql.execute(f"INSERT INTO {table}_in {numbered_rows(count // 4)}")
+        for name in table, f"{table}_in":
+            sql.execute(f"SELECT id / 10, sum(price), max(at) FROM {name} GROUP BY 1").fetchall()
+            sql.execute(f"SELECT count(*) FROM {name} a JOIN {name} b USING (id) WHERE upper(a.name) < b.name").fetchall()
+        sql.execute(f"UPDATE {table} SET price = price + 1 WHERE id % 3 = 0")
+    return 4 * count
+
+
 def sinks(target: Target) -> int:
     """Views write to keys, a queue, files, a topic and PostgreSQL."""
     name, count = next(NAMES), target.scaled(10_000)
@@ -572,6 +599,24 @@ def pgbench(count: int, *arguments: object) -> Load:
             output(PGBENCH, "--no-vacuum", "--client", 4, "--transactions", target.scaled(count), *arguments, url)
         return 4 * target.scaled(count) * len(urls)
     return load
+
+
+def sharded_database(target: Target) -> int:
+    """Statements for one shard and for all, as texts and prepared."""
+    url, count = f"postgres://{target.address('postgresql')}/sharded", target.scaled(500)
+    if target.prepares("shards"):
+        target.command("db", "create", "sharded", "--shards", 2)
+        output(PGBENCH, "--initialize", "--init-steps", "dt", url)
+        with psycopg.connect(url, autocommit=True) as sql:
+            for table in "accounts", "history":
+                sql.execute(f"SELECT create_distributed_table('pgbench_{table}', 'aid')")
+        output(PGBENCH, "--initialize", "--quiet", "--init-steps", "gp", url)
+    for protocol, script in itertools.product(("simple", "prepared"), ("simple-update", "select-only", "tpcb-like")):
+        output(PGBENCH, "--no-vacuum", "--client", 2, "--transactions", count, "--protocol", protocol, "--builtin", script, url)
+    with psycopg.connect(url, autocommit=True) as sql:
+        sql.execute("SELECT aid % 5000, sum(abalance) FROM pgbench_accounts GROUP BY 1").fetchall()
+        sql.execute("SELECT aid, abalance FROM pgbench_accounts ORDER BY aid").fetchall()
+    return 12 * count
 
 
 def small_content(target: Target) -> int:
@@ -677,6 +722,8 @@ LOADS: dict[str, Load] = {
     "fs": put_and_get,
     **{f"s3-{kind}": s3_operations(kind) for kind in ("put", "get", "put-large", "get-large")},
     "s3-sdk": s3_by_sdk,
+    **{f"flat-{kind}": s3_operations(kind, is_flat=True) for kind in ("put", "get")},
+    "flat-sdk": lambda target: s3_by_sdk(target, is_flat=True),
     "view-copy": views("q0"),
     "view-filter": views("q1"),
     "view-hop": views("q5"),
@@ -686,9 +733,11 @@ LOADS: dict[str, Load] = {
     "spills": spilled_queries,
     "analyses": analyses,
     "formats": formats,
+    "columns": columns,
     "sinks": sinks,
     "postgresql-writes": pgbench(2_000, "--builtin", "simple-update"),
     "postgresql-reads": pgbench(10_000, "--select-only"),
+    "postgresql-shards": sharded_database,
     "content-small": small_content,
     "content-large": large_content,
     "objects": object_calls,

@@ -31,7 +31,7 @@ add_link_options(-fuse-ld=lld-19)
 # cmake/profile makes with a build that counts. What has changed since then is compiled as without one.
 set(profile_names "SHELL:-mllvm -static-func-full-module-prefix=false")  # the same in every folder
 if(ASTERISM_COUNTING)
-  add_compile_options(-fprofile-generate ${profile_names})
+  add_compile_options(-fprofile-generate -fprofile-list=${CMAKE_CURRENT_LIST_DIR}/profile-skips.txt ${profile_names})
   add_link_options(-fprofile-generate)
 elseif(CMAKE_BUILD_TYPE STREQUAL "Release")
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${CMAKE_CURRENT_LIST_DIR}/profile.tar.xz)

@@ -96,7 +96,7 @@ class ServiceBackup {
   /// the call. The same data must give the same records. After an error the service is planned and saved again.
   virtual Task<Status> save(std::string part, BackupWriter& out) = 0;
   /// Changes nothing, and gets heads without content. Errors: already_exists, if restore() would overwrite data.
-  /// Of a restore that replaces, only the service `files` gets it, for what cannot be replaced.
+  /// Of a restore that replaces, only `files` and `streams` get it, for what cannot be replaced.
   virtual Task<Status> check(RestoreOrder order, BackupReader& heads) = 0;
   /// Called on any node. Gets all items of the part, or those that the operator has chosen.
   virtual Task<Status> restore(RestoreOrder order, BackupReader& in) = 0;
