@@ -20,6 +20,7 @@ from psycopg import errors
 from cluster import ASTERISM, is_alive, wait_until
 from emergency import file_url, must, wait_until_all_are_up
 from s3 import Endpoint
+from test_sql_command import running
 from views import Sql
 
 LIBRARY = pathlib.Path(ASTERISM).with_name("libduckdb.so")
@@ -105,6 +106,25 @@ def numbers(cluster):
         for part in range(6):
             sql(f"COPY ({NUMBERS.format(part * 50_000 + 1, (part + 1) * 50_000)}) TO '/numbers/{part}.parquet'")
         sql("CREATE TABLE numbers () WITH (file = '/numbers', format = 'parquet')")
+
+
+@pytest.mark.parametrize("table", ["slow_files", "slow_columns"])
+def test_the_command_shows_the_splits_of_a_long_query(cluster, sql, table):
+    parts = [f"SELECT {n} AS n FROM generate_series(1, 1000)" for n in (0, 40_000, 40_000)]
+    if table == "slow_files":
+        for place, rows in enumerate(parts):
+            sql(f"COPY ({rows}) TO '/slow/{place}.parquet'")
+        sql("CREATE TABLE slow_files () WITH (file = '/slow', format = 'parquet')")
+    else:
+        sql("CREATE TABLE slow_columns (n int) WITH (format = 'iceberg')")
+        for rows in parts:
+            sql(f"INSERT INTO slow_columns {rows}")
+    # A row of the later files takes about a second.
+    query = f"SELECT count(*) FROM {table} WHERE repeat('a', n) LIKE '%' || repeat('a', n / 2) || 'b'"
+    with running(cluster, "-c", query, terminal=True) as slow:
+        slow.see("1 of 3 splits")
+        slow.process.send_signal(signal.SIGINT)
+        slow.process.wait(20)
 
 
 def test_psql_writes_a_file_at_one_node_and_reads_it_at_the_others(cluster):

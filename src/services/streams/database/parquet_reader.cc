@@ -1,8 +1,7 @@
 // Reads a table of Parquet files: each split is scanned by a node that holds it, and the rows come in the files' order.
 #include "engine/base/contains.h"
 #include "services/streams/database/readers.h"
-#include "services/streams/dataflow/graph.h"
-#include "services/streams/flow/row_list.h"
+#include "services/streams/database/split_reader.h"
 #include "services/streams/iceberg/bounds.h"
 #include "services/streams/iceberg/columns.h"
 #include "services/streams/parquet/folders.h"
@@ -17,10 +16,7 @@ namespace {
 
 namespace wire = parquet::wire;
 
-constexpr size_t running_splits_max = 32, split_attempts_max = 4, parquet_page_rows = 2048;
-constexpr size_t merged_bytes_wanted = 256 << 10;
-/// A split that is so far ahead of the query asks for no further piece.
-constexpr size_t split_bytes_ahead = 1 << 20;
+constexpr size_t split_attempts_max = 4;
 /// To send so much to another node costs far less than to scan it.
 constexpr uint64_t moved_split_bytes_max = 16 << 20;
 /// With the wait for its turn. A node that goes down fails its calls sooner.
@@ -30,21 +26,21 @@ Plan whole_rows_of(const Entry& table, const Input& input) {
   return {.inputs = {input}, .operators = {{.does = op::Scan(), .types = sql::types_of(table.relation->columns)}}};
 }
 
-class ParquetReader final : public RowReader {
+class ParquetReader final : public SplitReader {
  public:
   ParquetReader(const ServiceContext& context, const Requester& requester, std::shared_ptr<const Entry> table,
                 const Input& input, std::shared_ptr<const iceberg::Contents> contents)
-      : context_(context),
+      : SplitReader(context.executor, requester,
+                    input.at_files ? input.at_files : std::make_shared<const Plan>(whole_rows_of(*table, input))),
+        context_(context),
         table_(std::move(table)),
         contents_(std::move(contents)),
-        plan_(input.at_files ? input.at_files : std::make_shared<const Plan>(whole_rows_of(*table_, input))),
         notes_(requester.notes.lock()),
-        has_rows_(input.part == Input::Part::rows),
-        tasks_(context.executor) {}
+        has_rows_(input.part == Input::Part::rows) {}
 
   ~ParquetReader() override {
     if (notes_ != nullptr) take_notes();
-    if (tasks_.size() == 0) return;
+    if (!has_running_splits()) return;
     wire::Request request;
     request.set_query(query_);
     request.set_cancels(true);
@@ -52,31 +48,13 @@ class ParquetReader final : public RowReader {
       context_.member.rpc.send(node, parquet::scan_rpc, request.SerializeAsString(), RpcPriority::request);
   }
 
-  Task<SqlResult<Page>> next() override {
-    if (has_rows_ && encoded_plan_.empty()) {
-      if (contents_ == nullptr) {
-        CO_TRY(listing_, co_await list_files(*context_.neighbours.files, *table_));
-      }
-      encoded_plan_ = encode_plan(*plan_);
-    }
-    if (has_rows_ && unread_.empty()) CO_TRY_STATUS(co_await take_rows());
-    co_await yield_now();
-    CO_TRY(Changes rows, take_changes(unread_, parquet_page_rows));
-    for (const Change& change : rows)
-      if (change.weight != 1 || !is_of_types(change.row, plan_->operators.back().types))
-        co_return sql_error(sqlstate::data_corrupted, "a scan of {} has yielded a malformed row",
-                            table_->relation->name);
-    const bool is_last = rows.empty();
-    co_return Page{.rows = std::move(rows), .is_last = is_last};
-  }
-
  private:
   /// The row groups that begin in one block of a file.
   struct Split {
     wire::Request request;
     std::vector<NodeId> holders;
-    Bytes rows{};                    // a row list that the query has not taken
-    std::optional<SqlStatus> end{};  // set when no more rows come
+    NodeId node{};  // that has scanned its last piece
+    std::vector<NodeId> failed{};
   };
   /// What a node has done.
   struct Share {
@@ -85,46 +63,29 @@ class ParquetReader final : public RowReader {
     std::array<uint64_t, wire::Piece::Work_ARRAYSIZE> pieces{};
   };
 
-  /// Takes none only at the end.
-  Task<SqlStatus> take_rows() {
-    // The query needs all partial groups before it yields a row, and changes its result for each page of them.
-    const bool has_groups = std::holds_alternative<op::Aggregate>(plan_->operators.back().does);
-    taken_.clear();
-    while (taken_.size() < (has_groups ? merged_bytes_wanted : 1)) {
-      CO_TRY_STATUS(co_await start_splits());
-      if (splits_.empty()) break;
-      Split& first = splits_.front();
-      while (first.rows.empty() && !first.end) co_await changed_.wait();
-      taken_ += std::exchange(first.rows, {});
-      changed_.wake_all();
-      if (!first.end) continue;
-      CO_TRY_STATUS(*first.end);
-      splits_.pop_front();
-      --started_;
+  Task<SqlResult<bool>> find_splits() override {
+    if (!has_rows_) co_return false;
+    if (encoded_plan_.empty()) {
+      if (contents_ == nullptr) {
+        CO_TRY(listing_, co_await list_files(*context_.neighbours.files, *table_));
+      }
+      encoded_plan_ = encode_plan(*part_);
     }
-    unread_ = taken_;
-    co_return SqlStatus();
+    if (next_file_ == file_count()) co_return false;
+    if (contents_ != nullptr)
+      CO_TRY_STATUS(co_await add_iceberg_file(contents_->files[next_file_++]));
+    else
+      CO_TRY_STATUS(co_await add_listed_file(listing_.files[next_file_++].path));
+    co_return true;
   }
 
-  Task<SqlStatus> start_splits() {
-    while (started_ < std::clamp(shares_.size() * parquet::ParquetFiles::scans_max, size_t{2}, running_splits_max)) {
-      if (started_ < splits_.size())
-        tasks_.spawn(run_split(splits_[started_++]));
-      else if (next_file_ < file_count() && contents_ != nullptr)
-        CO_TRY_STATUS(co_await add_iceberg_file(contents_->files[next_file_++]));
-      else if (next_file_ < file_count())
-        CO_TRY_STATUS(co_await add_listed_file(listing_.files[next_file_++].path));
-      else
-        break;
-    }
-    co_return SqlStatus();
-  }
-
+  size_t further_splits() const override { return file_count() - next_file_; }
+  size_t node_count() const override { return shares_.size(); }
   size_t file_count() const { return contents_ != nullptr ? contents_->files.size() : listing_.files.size(); }
 
   Task<SqlStatus> add_iceberg_file(const iceberg::Contents::File& file) {
     co_await yield_now();
-    if (iceberg::excludes(*plan_, *table_, *file.data)) {
+    if (iceberg::excludes(*part_, *table_, *file.data)) {
       ++skipped_files_;
       co_return SqlStatus();
     }
@@ -137,7 +98,7 @@ class ParquetReader final : public RowReader {
     SqlResult<parquet::FolderValues> folders =
         parquet::folder_values(table_->definition.source().path(), path, columns);
     if (!folders) co_return sql_error(folders.error().state, "{}: {}", path, folders.error().message);
-    if (parquet::excludes(*plan_, *folders)) {
+    if (parquet::excludes(*part_, *folders)) {
       ++skipped_files_;
       co_return SqlStatus();
     }
@@ -165,7 +126,8 @@ class ParquetReader final : public RowReader {
       scan.set_from_byte(scan.to_byte());
       scan.set_to_byte(place + 1 < blocks.size() ? blocks[place + 1].offset : file->info().bytes);
       for (const NodeId holder : blocks[place].nodes) shares_.try_emplace(holder);
-      splits_.push_back({.request = request, .holders = std::move(blocks[place].nodes)});
+      Split split{.request = request, .holders = std::move(blocks[place].nodes)};
+      add_split([this, split]() mutable { return read_piece(split); });
     }
     co_return SqlStatus();
   }
@@ -177,15 +139,15 @@ class ParquetReader final : public RowReader {
 
   /// The holder that has got least of this query, or for a small split another node that has got less. Any node can
   /// read any file, so this one is the last resort.
-  NodeId choose_node(const Split& split, const std::vector<NodeId>& failed) {
+  NodeId choose_node(const Split& split) {
     std::optional<NodeId> chosen;
     for (const NodeId holder : split.holders) {
-      if (contains(failed, holder) || !context_.member.liveness.up(holder)) continue;
+      if (contains(split.failed, holder) || !context_.member.liveness.up(holder)) continue;
       if (!chosen || shares_[holder].assigned_bytes < shares_[*chosen].assigned_bytes) chosen = holder;
     }
     const uint64_t bytes = split.request.job().scan().to_byte() - split.request.job().scan().from_byte();
     NodeId node = chosen.value_or(context_.self);
-    if (chosen && failed.empty() && bytes <= moved_split_bytes_max) {
+    if (chosen && split.failed.empty() && bytes <= moved_split_bytes_max) {
       // The query ends with its busiest node.
       for (const auto& [other, share] : shares_)
         if (share.assigned_bytes + bytes / 2 < shares_[node].assigned_bytes && share.failures == 0 &&
@@ -206,23 +168,22 @@ class ParquetReader final : public RowReader {
   }
 
   /// A node keeps nothing between pieces, so another one can go on where a lost one has stopped.
-  Task<SqlStatus> read_pieces(Split& split) {
-    std::vector<NodeId> failed;
-    for (NodeId node = choose_node(split, failed);;) {
-      while (split.rows.size() >= split_bytes_ahead) co_await changed_.wait();
+  Task<SqlResult<Piece>> read_piece(Split& split) {
+    if (!split.node) split.node = choose_node(split);
+    while (true) {
       const Instant deadline = context_.executor.now() + piece_limit;
-      const Result<wire::Outcome> outcome = co_await ask(node, split.request, deadline);
+      const Result<wire::Outcome> outcome = co_await ask(split.node, split.request, deadline);
       // Another node would take as long.
       if (!outcome && context_.executor.now() >= deadline)
         co_return sql_error(sqlstate::program_limit_exceeded, "{}: a piece of its scan has taken more than {} minutes",
                             split.request.path(), piece_limit / 1min);
-      Share& share = shares_[node];
+      Share& share = shares_[split.node];
       if (!outcome) {
         ++share.failures;
-        failed.push_back(node);
-        if (failed.size() == split_attempts_max)
+        split.failed.push_back(split.node);
+        if (split.failed.size() == split_attempts_max)
           co_return sql_error(SqlError(outcome.error()).state, "{}: {}", split.request.path(), outcome.error().message);
-        node = choose_node(split, failed);
+        split.node = choose_node(split);
         continue;
       }
       CO_TRY_STATUS(parquet::status_of_file(*outcome, split.request.path()));
@@ -232,27 +193,18 @@ class ParquetReader final : public RowReader {
       share.bytes_sent += piece.rows().size();
       if (piece.rows_covered() > 0 && wire::Piece::Work_IsValid(piece.duckdb_work()))
         ++share.pieces[piece.duckdb_work()];
-      split.rows += piece.rows();
-      changed_.wake_all();
-      if (piece.next_row() == 0) {
-        ++share.splits;
-        co_return SqlStatus();
-      }
+      share.splits += piece.next_row() == 0 ? 1 : 0;
       split.request.mutable_job()->mutable_scan()->set_next_row(piece.next_row());
       split.request.mutable_job()->mutable_scan()->set_rows_max(piece.rows_max());
+      co_return Piece{.rows = piece.rows(), .is_last = piece.next_row() == 0};
     }
-  }
-
-  Task<void> run_split(Split& split) {
-    split.end = co_await read_pieces(split);
-    changed_.wake_all();
   }
 
   void take_notes() const {
     const Relation& table = *table_->relation;
     notes_->push_back(fmt::format("Files of {}: {}, of which {} are skipped by their {}", table.name, file_count(),
                                   skipped_files_, contents_ != nullptr ? "statistics" : "folders"));
-    for (const std::string& line : sql::explain(*plan_, {{table.id, table.name}}, {})) notes_->push_back("  " + line);
+    for (const std::string& line : sql::explain(*part_, {{table.id, table.name}}, {})) notes_->push_back("  " + line);
     for (const auto& [node, share] : shares_) {
       if (share.assigned_bytes == 0) continue;
       const std::string work =
@@ -267,20 +219,13 @@ class ParquetReader final : public RowReader {
   const ServiceContext& context_;
   const std::shared_ptr<const Entry> table_;
   const std::shared_ptr<const iceberg::Contents> contents_;  // of an Iceberg table
-  const std::shared_ptr<const Plan> plan_;
   const std::shared_ptr<std::vector<std::string>> notes_;
   const bool has_rows_;  // errors() of such a table is empty
   const uint64_t query_ = context_.random.next();
   Bytes encoded_plan_;
   FileListing listing_;  // of any other table
   size_t next_file_ = 0, skipped_files_ = 0;
-  std::deque<Split> splits_;
-  size_t started_ = 0;  // the first of splits_
   std::map<NodeId, Share> shares_;
-  Bytes taken_;
-  BytesView unread_;  // of taken_
-  WaitQueue changed_;
-  TaskGroup tasks_;
 };
 
 }  // namespace
