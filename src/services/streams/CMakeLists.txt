@@ -13,4 +13,4 @@ asterism_folder(streams DEPENDS command formats LIBRARIES protobuf::libprotobuf-
                      sql/bind_with sql/grouping_sets sql/bind_statistics sql/bind_arguments database/leader_readers
                      iceberg rest_catalog database/cluster_database_iceberg
                 COLD_APART iceberg rest_catalog database/cluster_database_iceberg
-                HOT cli/worker/scan_job cli/worker/vectors)
+                HOT cli/worker/scan_job cli/worker/vectors parquet/join_filters)

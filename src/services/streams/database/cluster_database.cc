@@ -262,10 +262,12 @@ Task<SqlResult<RowReaders>> ClusterDatabase::read(const Requester& requester, st
       CO_TRY(readers[i], co_await read_iceberg(requester, entry, inputs[i], held->iceberg_tables[inputs[i].relation]));
       continue;
     }
+    if (entry->reads_parquet()) {
+      CO_TRY(readers[i], co_await parquet_reader(flows_.context, requester, entry, inputs[i]));
+      continue;
+    }
     if (entry->is_stored())
       by_flow[entry->definition.flow()].push_back(i);
-    else if (entry->reads_parquet())
-      readers[i] = parquet_reader(flows_.context, requester, entry, inputs[i]);
     else
       readers[i] =
           (entry->reads_outside() ? outside_reader : source_reader)(flows_.context, requester, entry, inputs[i]);

@@ -29,17 +29,17 @@ Plan whole_rows_of(const Entry& table, const Input& input) {
 class ParquetReader final : public SplitReader {
  public:
   ParquetReader(const ServiceContext& context, const Requester& requester, std::shared_ptr<const Entry> table,
-                const Input& input, std::shared_ptr<const iceberg::Contents> contents)
-      : SplitReader(context.executor, requester,
-                    input.at_files ? input.at_files : std::make_shared<const Plan>(whole_rows_of(*table, input))),
+                std::shared_ptr<const iceberg::Contents> contents, std::shared_ptr<const FileListing> listing,
+                std::shared_ptr<const Plan> part)
+      : SplitReader(context.executor, requester, std::move(part)),
         context_(context),
         table_(std::move(table)),
         contents_(std::move(contents)),
-        notes_(requester.notes.lock()),
-        has_rows_(input.part == Input::Part::rows) {}
+        listing_(std::move(listing)),
+        notes_(requester.notes.lock()) {}
 
   ~ParquetReader() override {
-    if (notes_ != nullptr) take_notes();
+    if (notes_ != nullptr && !encoded_plan_.empty()) take_notes();
     if (!has_running_splits()) return;
     wire::Request request;
     request.set_query(query_);
@@ -64,24 +64,18 @@ class ParquetReader final : public SplitReader {
   };
 
   Task<SqlResult<bool>> find_splits() override {
-    if (!has_rows_) co_return false;
-    if (encoded_plan_.empty()) {
-      if (contents_ == nullptr) {
-        CO_TRY(listing_, co_await list_files(*context_.neighbours.files, *table_));
-      }
-      encoded_plan_ = encode_plan(*part_);
-    }
+    if (encoded_plan_.empty()) encoded_plan_ = encode_plan(*part_);
     if (next_file_ == file_count()) co_return false;
     if (contents_ != nullptr)
       CO_TRY_STATUS(co_await add_iceberg_file(contents_->files[next_file_++]));
     else
-      CO_TRY_STATUS(co_await add_listed_file(listing_.files[next_file_++].path));
+      CO_TRY_STATUS(co_await add_listed_file(listing_->files[next_file_++]));
     co_return true;
   }
 
   size_t further_splits() const override { return file_count() - next_file_; }
   size_t node_count() const override { return shares_.size(); }
-  size_t file_count() const { return contents_ != nullptr ? contents_->files.size() : listing_.files.size(); }
+  size_t file_count() const { return contents_ != nullptr ? contents_->files.size() : listing_->files.size(); }
 
   Task<SqlStatus> add_iceberg_file(const iceberg::Contents::File& file) {
     co_await yield_now();
@@ -92,8 +86,9 @@ class ParquetReader final : public SplitReader {
     co_return co_await add_splits(file.path, iceberg::scan_of(*table_, file));
   }
 
-  Task<SqlStatus> add_listed_file(const std::string& path) {
+  Task<SqlStatus> add_listed_file(const FileListing::File& file) {
     co_await yield_now();
+    const std::string& path = file.path;
     const Columns& columns = table_->relation->columns;
     SqlResult<parquet::FolderValues> folders =
         parquet::folder_values(table_->definition.source().path(), path, columns);
@@ -108,13 +103,14 @@ class ParquetReader final : public SplitReader {
     Row values;
     for (const uint32_t column : folders->columns) values.push_back(folders->row[column]);
     append_row(values, *job.mutable_scan()->mutable_folder_values());
-    co_return co_await add_splits(path, std::move(job));
+    co_return co_await add_splits(path, std::move(job), file.info);
   }
 
-  /// The job has the columns, and what the scan knows of this file.
-  Task<SqlStatus> add_splits(const std::string& path, wire::Job job) {
+  /// The job has the columns, and what the scan knows of this file. All scans of a query must find the file that
+  /// was listed.
+  Task<SqlStatus> add_splits(const std::string& path, wire::Job job, std::optional<FileAccess::Info> listed = {}) {
     CO_TRY(const auto file, co_await context_.neighbours.files->open(table_->relation->owner, path));
-    wire::Request request = parquet::request_for(*table_, path, file->info());
+    wire::Request request = parquet::request_for(*table_, path, listed.value_or(file->info()));
     request.set_query(query_);
     request.mutable_job()->MergeFrom(job);
     request.mutable_job()->set_kind(wire::Job::SCAN);
@@ -219,21 +215,40 @@ class ParquetReader final : public SplitReader {
   const ServiceContext& context_;
   const std::shared_ptr<const Entry> table_;
   const std::shared_ptr<const iceberg::Contents> contents_;  // of an Iceberg table
+  const std::shared_ptr<const FileListing> listing_;         // of any other table
   const std::shared_ptr<std::vector<std::string>> notes_;
-  const bool has_rows_;  // errors() of such a table is empty
   const uint64_t query_ = context_.random.next();
-  Bytes encoded_plan_;
-  FileListing listing_;  // of any other table
+  Bytes encoded_plan_;  // empty until the first call
   size_t next_file_ = 0, skipped_files_ = 0;
   std::map<NodeId, Share> shares_;
 };
 
 }  // namespace
 
-std::unique_ptr<RowReader> parquet_reader(const ServiceContext& context, const Requester& requester,
-                                          std::shared_ptr<const Entry> table, const Input& input,
-                                          std::shared_ptr<const iceberg::Contents> contents) {
-  return std::make_unique<ParquetReader>(context, requester, std::move(table), input, std::move(contents));
+Task<SqlResult<std::unique_ptr<RowReader>>> parquet_reader(const ServiceContext& context, const Requester& requester,
+                                                           std::shared_ptr<const Entry> table, const Input& input,
+                                                           std::shared_ptr<const iceberg::Contents> contents) {
+  constexpr uint64_t usual_value_bytes = 4;
+  const auto listing = std::make_shared<FileListing>();
+  int64_t rows = 0;
+  if (input.part != Input::Part::rows) {
+    contents = nullptr;  // errors() of such a table is empty
+  } else if (contents != nullptr) {
+    // Manifests come from clients, so the sum must not overflow.
+    for (const iceberg::Contents::File& file : contents->files)
+      rows += std::clamp<int64_t>(file.data->rows, 0, INT32_MAX);
+  } else {
+    CO_TRY(*listing, co_await list_files(*context.neighbours.files, *table));
+    for (const FileListing::File& file : listing->files)
+      rows += static_cast<int64_t>(file.info.bytes / usual_value_bytes / table->relation->columns.size());
+  }
+  const auto reader_of = [&context, &requester, table, contents, listing](std::shared_ptr<const Plan> part) {
+    return std::make_unique<ParquetReader>(context, requester, table, contents, listing, std::move(part));
+  };
+  std::unique_ptr<RowReader> reader = reader_of(std::make_shared<const Plan>(whole_rows_of(*table, input)));
+  reader->relation_rows = rows;
+  if (input.part == Input::Part::rows) reader->divided = reader_of;
+  co_return reader;
 }
 
 }  // namespace asterism::streams

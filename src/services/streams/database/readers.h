@@ -35,11 +35,10 @@ std::unique_ptr<ChangeFeed> change_feed(RangeReader range, std::shared_ptr<FlowC
 std::unique_ptr<RowReader> source_reader(const ServiceContext& context, const Requester& requester,
                                          std::shared_ptr<const Entry> source, const Input& input);
 
-/// Likewise for Parquet files. It yields the rows of Input::at_files, if the input has that. An Iceberg table comes
-/// with its contents.
-std::unique_ptr<RowReader> parquet_reader(const ServiceContext& context, const Requester& requester,
-                                          std::shared_ptr<const Entry> table, const Input& input,
-                                          std::shared_ptr<const iceberg::Contents> contents = nullptr);
+/// Likewise for the Parquet files that are there now. An Iceberg table comes with its contents.
+Task<SqlResult<std::unique_ptr<RowReader>>> parquet_reader(const ServiceContext& context, const Requester& requester,
+                                                           std::shared_ptr<const Entry> table, const Input& input,
+                                                           std::shared_ptr<const iceberg::Contents> contents = nullptr);
 /// Likewise for the rows of another service, with the requester's permissions.
 std::unique_ptr<RowReader> outside_reader(const ServiceContext& context, const Requester& requester,
                                           std::shared_ptr<const Entry> source, const Input& input);

@@ -78,6 +78,10 @@ SqlStatus Answer::add(size_t input, std::span<const Change> page, bool is_last) 
   return status_;
 }
 
+void Answer::add_conditions(uint32_t map, std::span<const Expression> conditions) {
+  std::ranges::copy(conditions, std::back_inserter(std::get<op::Map>(plan_.operators[map].does).conditions));
+}
+
 SqlStatus Answer::finish() {
   const bool have_all_ended = std::ranges::all_of(inputs_, &StepInput::has_ended);
   for (StepInput& input : inputs_) input.has_ended = true;
@@ -107,7 +111,8 @@ StepLimits Answer::step_limits() const {
 SqlStatus Answer::step() {
   const StepLimits limits = step_limits();
   const bool may_spill = options_.scratch != nullptr;
-  SqlResult<StepOutput> output = run_step(plan_, inputs_, std::exchange(is_first_, false), state_, limits);
+  SqlResult<StepOutput> output =
+      run_observed_step(plan_, inputs_, std::exchange(is_first_, false), state_, limits, options_.observer);
   if (!output) {
     const bool lacks_memory = !may_spill && output.error() == too_many_bytes(limits.bytes_max);
     return std::unexpected(lacks_memory ? out_of_memory() : output.error());

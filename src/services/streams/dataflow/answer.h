@@ -5,6 +5,7 @@
 #include <list>
 
 #include "services/streams/dataflow/change_store.h"
+#include "services/streams/dataflow/observed_step.h"
 
 namespace asterism::streams {
 
@@ -24,6 +25,7 @@ class Answer {
     uint64_t work_max = StepLimits().work_max;
     /// With `scratch`: see StepLimits.
     size_t tagged_changes_min = 128;
+    Observer observer{};
   };
 
   Answer(Plan plan, Options options);
@@ -31,6 +33,8 @@ class Answer {
   /// Takes a page of Plan::inputs[input]. Inputs may take turns, but a join keeps nothing of a side that comes after
   /// the other's last page, so small inputs are best given first.
   SqlStatus add(size_t input, std::span<const Change> page, bool is_last);
+  /// For the map at that place, before it gets its first row.
+  void add_conditions(uint32_t map, std::span<const Expression> conditions);
   /// Ends all inputs. Errors: also that of an error row which was not retracted.
   SqlStatus finish();
 

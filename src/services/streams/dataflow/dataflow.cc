@@ -6,6 +6,7 @@
 
 #include "engine/base/assert.h"
 #include "services/streams/dataflow/graph.h"
+#include "services/streams/dataflow/observed_step.h"
 #include "services/streams/dataflow/operators.h"
 #include "services/streams/dataflow/timed.h"
 
@@ -48,7 +49,7 @@ class PlanStep {
         traits_(traits_of(plan)),
         yields_(plan.operators.size()) {}
 
-  SqlResult<StepOutput> run() {
+  SqlResult<StepOutput> run(const Observer& observer = {}) {
     for (uint32_t place = 0; place < yields_.size(); ++place) {
       yields_[place].readers_left = traits_[place].readers;
       if (traits_[place].readers == 0) continue;
@@ -57,6 +58,12 @@ class PlanStep {
       else
         TRY_STATUS(run_operator(place));
       TRY_STATUS(add_spread(place));
+      if (!observer) continue;
+      const Yield& yield = yields_[place];
+      observer({.place = place,
+                .changes = yield.changes,
+                .has_spilled = yield.owned.spilled != nullptr,
+                .has_ended = yield.has_ended});
     }
     Yield& last = yields_.back();
     TRY_STATUS(own_changes(static_cast<uint32_t>(yields_.size() - 1)));
@@ -313,6 +320,12 @@ SqlResult<StepOutput> run_step(const Plan& plan, std::span<const StepInput> inpu
                                const StepLimits& limits, StepTime* time) {
   ASSERT(!plan.operators.empty() && inputs.size() == plan.inputs.size());
   return PlanStep(plan, inputs, is_first, state, limits, time).run();
+}
+
+SqlResult<StepOutput> run_observed_step(const Plan& plan, std::span<const StepInput> inputs, bool is_first,
+                                        OrderedMap& state, const StepLimits& limits, const Observer& observer) {
+  ASSERT(!plan.operators.empty() && inputs.size() == plan.inputs.size());
+  return PlanStep(plan, inputs, is_first, state, limits, nullptr).run(observer);
 }
 
 SqlResult<SpreadOutput> run_spread_part(const Plan& plan, const SpreadPart& part, std::span<const Change> rows,

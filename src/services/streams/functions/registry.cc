@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "services/streams/functions/key_bits.h"
 #include "services/streams/types/scan.h"
 
 namespace asterism::streams {
@@ -120,6 +121,17 @@ std::string Function::signature() const {
   return text;
 }
 
+const Function& key_bit_function() {
+  static const auto* const function = new Function{
+      .name = "has_key_bit",
+      .parameters = {Type::int8, Type::bytea},
+      .result = Type::boolean,
+      .may_fail = false,
+      .body = [](const Function&, Arguments in) -> SqlResult<Value> { return has_key_bit(in.integer(0), in.text(1)); },
+      .needs_level_19 = true};
+  return *function;
+}
+
 const Function* function_with(std::string_view signature) {
   const size_t open = signature.find('(');
   const size_t close = signature.rfind(')');
@@ -131,6 +143,7 @@ const Function* function_with(std::string_view signature) {
     const auto to = type_named(signature.substr(close + 1));
     return from && to ? Registry::get().cast(*from, *to).function : nullptr;
   }
+  if (name == key_bit_function().name) return &key_bit_function();
   const size_t count = parameters.empty() ? 0 : std::ranges::count(parameters, ',') + 1;
   for (const Function* function : Registry::get().overloads(name, count))
     if (function->signature() == signature) return function;

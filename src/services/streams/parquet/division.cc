@@ -112,7 +112,7 @@ void divide_reader(Plan& plan, uint32_t scan, uint32_t reader, Plan& part) {
 
 }  // namespace
 
-void divide_at_files(Plan& plan, size_t input) {
+std::optional<uint32_t> divide_at_files(Plan& plan, size_t input) {
   const std::vector<Traits> traits = traits_of(plan);
   const op::Scan scan{.input = static_cast<uint32_t>(input)};
   std::vector<uint32_t> scans;
@@ -120,7 +120,7 @@ void divide_at_files(Plan& plan, size_t input) {
     if (const auto* each = std::get_if<op::Scan>(&plan.operators[place].does); each != nullptr && *each == scan)
       scans.push_back(place);
   // All scans of an input get the same rows, and closings name operators by their places.
-  if (scans.size() != 1 || !plan.closings.empty()) return;
+  if (scans.size() != 1 || !plan.closings.empty()) return std::nullopt;
 
   uint32_t last = scans[0];
   Plan part{.inputs = {plan.inputs[input]}, .operators = {{.does = op::Scan(), .types = plan.operators[last].types}}};
@@ -133,6 +133,7 @@ void divide_at_files(Plan& plan, size_t input) {
   }
   if (reader) divide_reader(plan, last, *reader, part);
   plan.inputs[input].at_files = std::make_shared<const Plan>(std::move(part));
+  return plan.operators.size() > traits.size() ? reader : std::nullopt;
 }
 
 }  // namespace asterism::streams::parquet

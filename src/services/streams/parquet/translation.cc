@@ -5,6 +5,7 @@
 #include <ranges>
 
 #include "engine/base/contains.h"
+#include "services/streams/functions/key_bits.h"
 #include "services/streams/types/calendar.h"
 
 namespace asterism::streams::parquet {
@@ -179,13 +180,22 @@ MaybeTerm term_of(const Expression& expression, const Terms& row) {
   return compound_term(expression, arguments);
 }
 
+MaybeTerm condition_term(const Expression& condition, const Terms& row, Translation& translation) {
+  if (condition.function != &key_bit_function()) return term_of(condition, row);
+  const MaybeTerm key = term_of(condition.arguments[0], row);
+  const auto* bits = std::get_if<std::string>(&condition.arguments[1].value);
+  if (!key || key->may_fail || bits == nullptr) return std::nullopt;
+  translation.key_bits.emplace_back(*bits);
+  return truth_term(fmt::format("has_key_bit({}, {})", key->sql, translation.key_bits.size() - 1));
+}
+
 /// Returns whether it has added all. No condition may hide the error of an earlier one.
-bool add_conditions(const op::Map& map, const Terms& row, std::vector<std::string>& conditions) {
+bool add_conditions(const op::Map& map, const Terms& row, Translation& translation) {
   bool has_all = true;
   for (const Expression& condition : map.conditions) {
-    MaybeTerm term = term_of(condition, row);
+    MaybeTerm term = condition_term(condition, row, translation);
     if (term)
-      conditions.push_back(std::move(term->sql));
+      translation.conditions.push_back(std::move(term->sql));
     else if (can_raise_error(condition))
       return false;
     else
@@ -280,7 +290,7 @@ Translation translate(const Plan& plan, Terms scanned) {
     }
     const auto* map = std::get_if<op::Map>(&next.does);
     // A second map might leave out the rows or the column for which the first one fails.
-    if (map == nullptr || has_failing_output || !add_conditions(*map, row, translation.conditions)) break;
+    if (map == nullptr || has_failing_output || !add_conditions(*map, row, translation)) break;
     Terms outputs;
     for (const Expression& output : map->outputs) {
       outputs.push_back(term_of(output, row));

@@ -29,6 +29,8 @@ struct Translation {
   /// Empty, unless the conditions and this aggregate are the whole plan. It has the keys, and then the calls.
   std::vector<Term> groups{};
   size_t keys = 0;
+  /// The conditions call has_key_bit(key, N) for the Nth of these constants of the plan.
+  std::vector<BytesView> key_bits{};
 };
 
 /// The plan is an Input::at_files, whose scan yields `scanned`.

@@ -6,8 +6,10 @@
 #include "services/streams/dataflow/answer.h"
 #include "services/streams/flow/row_list.h"
 #include "services/streams/parquet/division.h"
+#include "services/streams/parquet/join_filters.h"
 #include "services/streams/session/recursion_reader.h"
 #include "services/streams/session/system_relations.h"
+#include "services/streams/sql/terms.h"
 #include "services/streams/types/work_meter.h"
 
 namespace asterism::streams::session {
@@ -18,7 +20,8 @@ struct OpenInput {
   size_t place = 0;  // in Plan::inputs
   bool is_source = false;
   int64_t relation_rows = 0;
-  std::unique_ptr<RowReader> reader{};  // null after the last page
+  std::unique_ptr<RowReader> reader{};     // null after the last page
+  decltype(RowReader::divided) divided{};  // until it has replaced the reader
 };
 
 struct InputPage {
@@ -33,6 +36,7 @@ struct QueryWork {
   std::shared_ptr<ScratchFolder> scratch{};
   std::shared_ptr<Semaphore> turns{};
   Semaphore::Permit turn{};
+  std::shared_ptr<parquet::JoinFilters> filters{};  // may be null
   std::optional<Answer> answer{};
   bool is_finished = false;
   Rows taken{};
@@ -40,16 +44,32 @@ struct QueryWork {
 
   SqlStatus feed(std::span<const InputPage> pages, bool are_last) {
     if (!answer) {
+      Observer observer;
+      if (filters != nullptr) observer = std::bind_front(&parquet::JoinFilters::observe, filters);
       answer.emplace(query->plan, Answer::Options{.order = query->order,
                                                   .visible_columns = query->columns.size(),
                                                   .bytes_max = bytes_max,
                                                   .scratch = scratch.get(),
                                                   .inputs_only_append = true,
-                                                  .work_max = work_max});
+                                                  .work_max = work_max,
+                                                  .observer = std::move(observer)});
     }
     for (const InputPage& each : pages) TRY_STATUS(answer->add(each.place, each.page.rows, each.page.is_last));
     is_finished = are_last || answer->is_complete();
     return is_finished ? answer->finish() : SqlStatus();
+  }
+
+  /// Gives the input's filters to the answer, or to the Input::at_files that it returns.
+  std::shared_ptr<const Plan> filter_input(size_t input) {
+    const std::shared_ptr<const Plan>& whole = query->plan.inputs[input].at_files;
+    const std::shared_ptr<Plan> part = whole != nullptr ? std::make_shared<Plan>(*whole) : nullptr;
+    for (parquet::JoinFilters::Filter& filter : filters->take_filters(input)) {
+      if (std::holds_alternative<op::Map>(query->plan.operators[filter.map].does))
+        answer->add_conditions(filter.map, filter.conditions);
+      else
+        sql::append_all(std::get<op::Map>(part->operators[1].does).conditions, std::move(filter.conditions));
+    }
+    return part;
   }
 
   SqlStatus take_batch() {
@@ -66,6 +86,7 @@ struct QueryWork {
 
   void drop_rows() {
     answer.reset();
+    filters.reset();
     query.reset();
   }
 };
@@ -98,8 +119,13 @@ Task<Result<Semaphore::Permit>> take_turn(Semaphore& turns) { co_return co_await
 
 class QueryRows final : public RowSource {
  public:
-  QueryRows(Context& context, std::shared_ptr<const Query> query, std::vector<OpenInput> inputs)
-      : context_(context), query_(std::move(query)), inputs_(std::move(inputs)), ready_(context) {}
+  QueryRows(Context& context, std::shared_ptr<const Query> query, std::vector<OpenInput> inputs,
+            std::shared_ptr<parquet::JoinFilters> filters)
+      : context_(context),
+        query_(std::move(query)),
+        inputs_(std::move(inputs)),
+        filters_(std::move(filters)),
+        ready_(context) {}
 
   /// Runs a small query to its end on the core. Any other one waits for its turn, and takes its first pages.
   Task<SqlStatus> start(bool is_large) {
@@ -107,6 +133,11 @@ class QueryRows final : public RowSource {
     size_t bytes = 0;
     // A recursion computes while it is read, so it needs a turn first, and must not run ahead of a LIMIT.
     if (std::ranges::count(query_->plan.inputs, Input::Part::recursion, &Input::part) > 0) bytes = SIZE_MAX;
+    // The filters of an input need the keys of the earlier ones. An empty page lets VALUES yield theirs.
+    if (filters_ != nullptr) {
+      pages.emplace_back();
+      bytes = SIZE_MAX;
+    }
     while (!has_read_all() && bytes <= small_input_bytes_max) {
       CO_TRY(pages.emplace_back(), co_await read_page());
       bytes += sizeof(InputPage);
@@ -138,13 +169,36 @@ class QueryRows final : public RowSource {
  private:
   bool has_read_all() const { return reading_ == inputs_.size(); }
 
+  /// With filters, the input that is expected to yield the fewest rows comes next.
+  Task<SqlStatus> begin_input() {
+    const auto part =
+        std::make_shared<std::shared_ptr<const Plan>>(query_->plan.inputs[inputs_[reading_].place].at_files);
+    if (work_ != nullptr && work_->filters != nullptr) {
+      const std::span unread = std::span(inputs_).subspan(reading_);
+      const auto rows_of = [&](const OpenInput& input) { return work_->filters->expected_rows(input.place); };
+      const auto least = std::ranges::min_element(unread, {}, rows_of);
+      std::rotate(unread.begin(), least, least + 1);
+      auto job = [work = work_, part, place = unread[0].place] {
+        *part = work->filter_input(place);
+        return SqlStatus();
+      };
+      CO_TRY_STATUS(co_await run_job(std::move(job)));
+    }
+    OpenInput& input = inputs_[reading_];
+    const auto divided = std::exchange(input.divided, nullptr);
+    if (*part != nullptr) input.reader = divided(*part);
+    co_return SqlStatus();
+  }
+
   Task<SqlResult<InputPage>> read_page() {
     ASSERT(!has_read_all());
+    if (!std::exchange(has_begun_input_, true)) CO_TRY_STATUS(co_await begin_input());
     OpenInput& input = inputs_[reading_];
     CO_TRY(RowReader::Page page, co_await input.reader->next());
     if (page.is_last) {
       input.reader.reset();
       ++reading_;
+      has_begun_input_ = false;
     }
     co_return InputPage{.place = input.place, .page = std::move(page)};
   }
@@ -158,7 +212,8 @@ class QueryRows final : public RowSource {
                                         .bytes_max = context_.query_bytes,
                                         .work_max = StepLimits().work_max,
                                         .scratch = context_.scratch,
-                                        .turns = is_scan ? context_.scans : context_.large_queries});
+                                        .turns = is_scan ? context_.scans : context_.large_queries,
+                                        .filters = std::move(filters_)});
     Result<Semaphore::Permit> turn = co_await with_timeout(query_wait_max, take_turn(*work_->turns));
     if (!turn)
       co_return sql_error(sqlstate::configuration_limit_exceeded,
@@ -211,8 +266,10 @@ class QueryRows final : public RowSource {
 
   Context& context_;
   std::shared_ptr<const Query> query_;
-  std::vector<OpenInput> inputs_;  // in the order of reading
+  std::vector<OpenInput> inputs_;                  // in the order of reading
+  std::shared_ptr<parquet::JoinFilters> filters_;  // until the work has them
   size_t reading_ = 0;
+  bool has_begun_input_ = false;
   std::shared_ptr<QueryWork> work_;  // null once its last row is taken
   RowQueue ready_;
 };
@@ -252,28 +309,42 @@ void order_inputs(const Relations& relations, const Plan& plan, std::vector<Open
   });
 }
 
-/// The same query, with as much of its work at the rows of these inputs as can be.
-Task<SqlResult<std::shared_ptr<const Query>>> divided_at_files(Context& context, std::shared_ptr<const Query> query,
-                                                               std::vector<size_t> inputs) {
-  const auto divided = std::make_shared<Query>();
-  auto job = [divided, whole = std::move(query), places = std::move(inputs)] {
-    *divided = *whole;
-    for (const size_t input : places) parquet::divide_at_files(divided->plan, input);
-    return SqlStatus();
-  };
-  CO_TRY_STATUS(co_await compute(context, std::move(job)));
-  co_return divided;
+parquet::InputFacts facts_of(const Schema& schema, const Input& input, const RowReader& reader) {
+  constexpr double unknown_rows = 1e9;
+  const Entry* entry = schema.find(input.relation);
+  const bool is_divided = reader.divided != nullptr;
+  const bool is_stored = entry != nullptr && entry->is_stored();
+  const bool is_counted = is_stored || (entry != nullptr && entry->reads_parquet());
+  parquet::InputFacts facts{.rows = static_cast<double>(reader.relation_rows),
+                            .is_divided = is_divided,
+                            .is_repeatable = is_divided && is_counted};
+  if (!is_divided && (!input.prefix.empty() || !input.among.empty())) facts.rows = 1;
+  // A snapshot that a transaction holds has no counts.
+  else if (is_stored ? is_divided && facts.rows == 0
+                     : !is_counted && input.part == Input::Part::rows && !is_system(input.relation))
+    facts.rows = unknown_rows;
+  return facts;
 }
 
-std::vector<size_t> parquet_inputs(const Schema& schema, const Plan& plan) {
-  std::vector<size_t> places;
-  for (size_t place = 0; place < plan.inputs.size(); ++place) {
-    const Entry* table = schema.find(plan.inputs[place].relation);
-    if (table != nullptr && table->reads_parquet() && plan.inputs[place].part == Input::Part::rows)
-      places.push_back(place);
+/// A query with as much of its work at the rows of its inputs as can be.
+struct DividedQuery {
+  void divide(std::vector<parquet::InputFacts> facts) {
+    if (parquet::may_filter_joins(query.plan)) {
+      originals = parquet::separate_scans(query.plan, facts);
+      for (size_t input = facts.size(); input < originals.size(); ++input) facts.push_back(facts[originals[input]]);
+      filters = std::make_shared<parquet::JoinFilters>(query.plan, facts);
+    }
+    for (size_t input = 0; input < facts.size(); ++input) {
+      if (!facts[input].is_divided) continue;
+      const std::optional<uint32_t> grown = parquet::divide_at_files(query.plan, input);
+      if (grown && filters != nullptr) filters->note_insertion(*grown);
+    }
   }
-  return places;
-}
+
+  Query query;
+  std::vector<size_t> originals;  // of separate_scans()
+  std::shared_ptr<parquet::JoinFilters> filters;
+};
 
 /// Opens the inputs of a query, and those of its recursions, by one call of the database: so they share its snapshots.
 class InputOpener {
@@ -354,26 +425,37 @@ class InputOpener {
 Task<SqlResult<std::unique_ptr<RowSource>>> open_query(Context& context, const Requester& requester,
                                                        const Binding& binding, const WriteBuffer& buffer,
                                                        std::shared_ptr<const Query> query, bool is_large) {
-  if (std::vector<size_t> at_files = parquet_inputs(*context.database.schema(requester), query->plan);
-      !at_files.empty()) {
-    CO_TRY(query, co_await divided_at_files(context, query, std::move(at_files)));
-  }
   InputOpener opener(context, requester, binding, buffer);
   CO_TRY(RowReaders readers, co_await opener.open(query->plan));
+  const std::shared_ptr<const Schema> schema = context.database.schema(requester);
   std::vector<OpenInput> inputs;
-  std::vector<size_t> large;
+  std::vector<parquet::InputFacts> facts;
   for (std::unique_ptr<RowReader>& reader : readers) {
-    if (reader->divided) large.push_back(inputs.size());
-    inputs.push_back({.place = inputs.size(), .relation_rows = reader->relation_rows, .reader = std::move(reader)});
+    facts.push_back(facts_of(*schema, query->plan.inputs[inputs.size()], *reader));
+    auto divided = std::move(reader->divided);
+    inputs.push_back({.place = inputs.size(),
+                      .relation_rows = reader->relation_rows,
+                      .reader = std::move(reader),
+                      .divided = std::move(divided)});
   }
-  if (!large.empty()) {
-    CO_TRY(query, co_await divided_at_files(context, query, large));
+  std::shared_ptr<parquet::JoinFilters> filters;
+  if (std::ranges::any_of(facts, &parquet::InputFacts::is_divided)) {
+    const auto divided = std::make_shared<DividedQuery>();
+    auto job = [divided, query, facts] {
+      divided->query = *query;
+      divided->divide(facts);
+      return SqlStatus();
+    };
+    CO_TRY_STATUS(co_await compute(context, std::move(job)));
+    for (size_t place = inputs.size(); place < divided->originals.size(); ++place) {
+      const OpenInput& original = inputs[divided->originals[place]];
+      inputs.push_back({.place = place, .relation_rows = original.relation_rows, .divided = original.divided});
+    }
+    query = std::shared_ptr<const Query>(divided, &divided->query);
+    filters = std::move(divided->filters);
   }
-  for (const size_t place : large)
-    if (const auto& part = query->plan.inputs[place].at_files)
-      inputs[place].reader = inputs[place].reader->divided(part);
-  order_inputs(context.database.schema(requester)->by_name, query->plan, inputs);
-  auto rows = std::make_unique<QueryRows>(context, std::move(query), std::move(inputs));
+  order_inputs(schema->by_name, query->plan, inputs);
+  auto rows = std::make_unique<QueryRows>(context, std::move(query), std::move(inputs), std::move(filters));
   CO_TRY_STATUS(co_await rows->start(is_large));
   co_return std::move(rows);
 }

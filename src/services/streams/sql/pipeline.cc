@@ -138,8 +138,11 @@ SqlStatus Pipeline::filter(Expressions conditions) {
       if (condition.kind == Kind::column && slot_of(condition.column) == Slot::subquery)
         TRY_STATUS(join_subquery(block_.subqueries[index_of(condition.column)], true));
       TRY_STATUS(resolve(condition));
+      // The next subquery is then computed only for the rows that are left. A view keeps the plan that it always got.
+      if (part == &with_subqueries && !block_.context.is_for_view())
+        rows_ = graph_.filter(rows_, list_of(std::move(condition)));
     }
-    rows_ = graph_.filter(rows_, std::move(*part));
+    if (part == &plain || block_.context.is_for_view()) rows_ = graph_.filter(rows_, std::move(*part));
   }
   return {};
 }

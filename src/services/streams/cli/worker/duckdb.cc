@@ -74,6 +74,13 @@ Status find_functions(const LoadedLibrary& library) {
   FIND(register_table_function);
   FIND(bind_add_result_column);
   FIND(function_set_error);
+  FIND(create_logical_type);
+  FIND(create_scalar_function);
+  FIND(scalar_function_set_name);
+  FIND(scalar_function_add_parameter);
+  FIND(scalar_function_set_return_type);
+  FIND(scalar_function_set_function);
+  FIND(register_scalar_function);
 #undef FIND
   if (!missing.empty()) return unusable_library("this one lacks " + missing);
   return {};

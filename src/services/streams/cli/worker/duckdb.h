@@ -55,6 +55,14 @@ struct DuckApi {
   int (*register_table_function)(Handle, Handle);
   void (*bind_add_result_column)(Handle, const char*, Handle);
   void (*function_set_error)(Handle, const char*);
+
+  Handle (*create_logical_type)(int);
+  Handle (*create_scalar_function)();
+  void (*scalar_function_set_name)(Handle, const char*);
+  void (*scalar_function_add_parameter)(Handle, Handle);
+  void (*scalar_function_set_return_type)(Handle, Handle);
+  void (*scalar_function_set_function)(Handle, void (*)(Handle, Handle, Handle));
+  int (*register_scalar_function)(Handle, Handle);
 };
 /// Set by DuckDb::open().
 extern DuckApi duck;

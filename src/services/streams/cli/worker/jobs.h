@@ -13,6 +13,7 @@ SqlResult<wire::Piece> scan_input(const DuckDb& database, const wire::Job& job);
 
 /// Once, before write_output(). Errors: unsupported.
 Status prepare_writing(const DuckDb& database);
+Status prepare_scanning(const DuckDb& database);
 /// Writes the rows that the node has. Errors also: those of put_row(), duplicate_column, feature_not_supported.
 SqlResult<wire::Outcome> write_output(const DuckDb& database, const wire::Job& job);
 

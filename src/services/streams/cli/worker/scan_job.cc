@@ -9,6 +9,7 @@
 #include "services/streams/cli/worker/vectors.h"
 #include "services/streams/dataflow/answer.h"
 #include "services/streams/flow/row_list.h"
+#include "services/streams/functions/key_bits.h"
 #include "services/streams/parquet/messages.h"
 #include "services/streams/parquet/translation.h"
 #include "services/streams/sql/terms.h"
@@ -22,6 +23,23 @@ constexpr uint64_t piece_bytes_wanted = 4 << 20, piece_rows_max = 16 << 20;
 constexpr Duration piece_time_wanted = 2s;
 /// Our operators take rows in batches, and make partial groups of each. The first is small, since rows may be slow.
 constexpr size_t first_batch_memory = 32 << 10, batch_memory_max = 4 << 20;
+
+/// Translation::key_bits of the running scan.
+std::vector<BytesView> scanned_key_bits;
+
+/// has_key_bit(BIGINT, BIGINT) for DuckDB. A null key yields false, which a condition cannot tell from null.
+void test_key_bits(Handle, Handle chunk, Handle output) {
+  const uint64_t count = duck.data_chunk_get_size(chunk);
+  if (count == 0) return;
+  const Handle of_keys = duck.data_chunk_get_vector(chunk, 0);
+  const auto* keys = static_cast<const int64_t*>(duck.vector_get_data(of_keys));
+  const uint64_t* validity = duck.vector_get_validity(of_keys);
+  const auto* number = static_cast<const uint64_t*>(duck.vector_get_data(duck.data_chunk_get_vector(chunk, 1)));
+  const BytesView bits = scanned_key_bits.at(*number);
+  auto* results = static_cast<bool*>(duck.vector_get_data(output));
+  for (size_t at = 0; at < count; ++at)
+    results[at] = (validity == nullptr || (validity[at / 64] >> at % 64 & 1) != 0) && has_key_bit(keys[at], bits);
+}
 
 SqlResult<std::vector<Row>> all_rows(const DuckDb& database, const std::string& sql, std::vector<DuckType> types) {
   TRY(const auto result, database.run(sql));
@@ -88,6 +106,7 @@ class PieceScan {
     if (first_ >= end_) return wire::Piece();
     TRY_STATUS(match_columns());
     const Translation translation = translate(plan_, terms_);
+    scanned_key_bits = translation.key_bits;
     if (!translation.groups.empty() && job_.scan().deleted_rows().empty())
       if (std::optional<wire::Piece> piece = aggregate(translation)) return std::move(*piece);
     SqlResult<wire::Piece> piece = compute(translation.conditions);
@@ -289,6 +308,18 @@ class PieceScan {
 };
 
 }  // namespace
+
+Status prepare_scanning(const DuckDb& database) {
+  constexpr int boolean_type = 1, bigint_type = 5;  // of duckdb_type
+  const Handle function = duck.create_scalar_function(), bigint = duck.create_logical_type(bigint_type);
+  duck.scalar_function_set_name(function, "has_key_bit");
+  duck.scalar_function_add_parameter(function, bigint);
+  duck.scalar_function_add_parameter(function, bigint);
+  duck.scalar_function_set_return_type(function, duck.create_logical_type(boolean_type));
+  duck.scalar_function_set_function(function, test_key_bits);
+  if (duck.register_scalar_function(database.connection, function) == 0) return {};
+  return fail(ErrorCode::unsupported, "DuckDB's library takes no scalar function");
+}
 
 SqlResult<std::vector<wire::Column>> describe_input(const DuckDb& database) {
   TRY(const std::vector<Row> described, input_columns(database));

@@ -13,6 +13,7 @@ Result<DuckDb> start_duckdb() {
   TRY_STATUS(make_lent_files());
   TRY(const DuckDb database, DuckDb::open({input_path(), output_path()}));
   TRY_STATUS(lend_input_to(database.library));
+  TRY_STATUS(prepare_scanning(database));
   TRY_STATUS(prepare_writing(database));
   return database;
 }
