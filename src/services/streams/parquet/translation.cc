@@ -6,6 +6,7 @@
 
 #include "engine/base/contains.h"
 #include "services/streams/functions/key_bits.h"
+#include "services/streams/sql/terms.h"
 #include "services/streams/types/calendar.h"
 
 namespace asterism::streams::parquet {
@@ -17,6 +18,7 @@ using TermKind = Expression::Kind;
 
 /// An output that is used twice is written twice, so the SQL could grow exponentially.
 constexpr size_t term_bytes_max = 256 << 10;
+constexpr std::array comparison_signs{"=", "<>", "<", "<=", ">", ">="};
 
 Term cast_term(const Term& term, DuckType type) {
   return {.sql = fmt::format("CAST({} AS {})", term.sql, type.name()), .type = type, .may_fail = term.may_fail};
@@ -103,7 +105,7 @@ MaybeTerm call_term(const Expression& call, const std::vector<Term>& arguments) 
     return integer_arithmetic(name, left, right, call.type);
   }
   if (is_any_failing(arguments)) return std::nullopt;
-  if (contains(std::array{"=", "<>", "<", "<=", ">", ">="}, name)) return comparison_term(name, arguments);
+  if (contains(comparison_signs, name)) return comparison_term(name, arguments);
   if (call.arguments[1].kind != TermKind::constant) return std::nullopt;
   const Value& constant = call.arguments[1].value;
   if ((name == "/" || name == "%") && is_integer(call.type) && std::get<int64_t>(constant) > 0)
@@ -180,7 +182,26 @@ MaybeTerm term_of(const Expression& expression, const Terms& row) {
   return compound_term(expression, arguments);
 }
 
+/// Of `date < date + interval` and its like, whose left side is cast to a timestamp. That fails for very late dates.
+MaybeTerm midnight_comparison(const Expression& call, const Terms& row, Translation& translation) {
+  constexpr int64_t late_date = 100'000'000;
+  const Expression &left = call.arguments[0], &right = call.arguments[1];
+  const bool casts_date =
+      left.type == Type::timestamp && sql::is_call(left, "cast") && left.arguments[0].type == Type::date;
+  const auto* time = std::get_if<int64_t>(&right.value);
+  if (!casts_date || right.type != Type::timestamp || time == nullptr || *time % microseconds_per_day != 0)
+    return std::nullopt;
+  const MaybeTerm date = term_of(left.arguments[0], row);
+  const MaybeTerm day = constant_term(Type::date, *time / microseconds_per_day);
+  if (!date || !day) return std::nullopt;
+  translation.exceptions.push_back(
+      fmt::format("{0} > make_date({1}) AND {0} < CAST('infinity' AS DATE)", date->sql, late_date));
+  return comparison_term(call.function->name, {*date, *day});
+}
+
 MaybeTerm condition_term(const Expression& condition, const Terms& row, Translation& translation) {
+  if (condition.kind == TermKind::call && contains(comparison_signs, condition.function->name))
+    if (MaybeTerm term = midnight_comparison(condition, row, translation)) return term;
   if (condition.function != &key_bit_function()) return term_of(condition, row);
   const MaybeTerm key = term_of(condition.arguments[0], row);
   const auto* bits = std::get_if<std::string>(&condition.arguments[1].value);
@@ -290,7 +311,7 @@ Translation translate(const Plan& plan, Terms scanned) {
     }
     const auto* map = std::get_if<op::Map>(&next.does);
     // A second map might leave out the rows or the column for which the first one fails.
-    if (map == nullptr || has_failing_output || !add_conditions(*map, row, translation)) break;
+    if (map == nullptr || has_failing_output || !add_conditions(*map, row, translation)) return translation;
     Terms outputs;
     for (const Expression& output : map->outputs) {
       outputs.push_back(term_of(output, row));
@@ -299,6 +320,8 @@ Translation translate(const Plan& plan, Terms scanned) {
     }
     row = std::move(outputs);
   }
+  if (std::ranges::all_of(row, &MaybeTerm::has_value))
+    for (const MaybeTerm& output : row) translation.outputs.push_back(cast_term(*output, output->type));
   return translation;
 }
 

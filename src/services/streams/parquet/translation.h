@@ -29,6 +29,10 @@ struct Translation {
   /// Empty, unless the conditions and this aggregate are the whole plan. It has the keys, and then the calls.
   std::vector<Term> groups{};
   size_t keys = 0;
+  /// Empty, unless the conditions and these outputs are the whole plan.
+  std::vector<Term> outputs{};
+  /// If one of these holds for any row, the translation is wrong.
+  std::vector<std::string> exceptions{};
   /// The conditions call has_key_bit(key, N) for the Nth of these constants of the plan.
   std::vector<BytesView> key_bits{};
 };

@@ -17,6 +17,7 @@ constexpr const char* duckdb_settings[] = {"async_threads = 0",
                                            "enable_external_file_cache = false",  // all files have the same path
                                            "enable_geoparquet_conversion = false",
                                            "preserve_insertion_order = false",  // ROW_GROUP_SIZE_BYTES needs it
+                                           "enable_caching_operators = false",  // they would reorder a scan's rows
                                            "TimeZone = 'UTC'",
                                            "enable_external_access = false",
                                            "lock_configuration = true"};

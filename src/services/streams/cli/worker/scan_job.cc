@@ -105,13 +105,14 @@ class PieceScan {
     TRY_STATUS(find_rows());
     if (first_ >= end_) return wire::Piece();
     TRY_STATUS(match_columns());
-    const Translation translation = translate(plan_, terms_);
+    Translation translation = translate(plan_, terms_);
+    if (has_exception(translation)) translation = {};
     scanned_key_bits = translation.key_bits;
     if (!translation.groups.empty() && job_.scan().deleted_rows().empty())
       if (std::optional<wire::Piece> piece = aggregate(translation)) return std::move(*piece);
-    SqlResult<wire::Piece> piece = compute(translation.conditions);
+    SqlResult<wire::Piece> piece = translation.outputs.empty() ? compute(translation.conditions) : project(translation);
     // The error may be DuckDB's alone, as where a decimal outgrows its digits.
-    if (!piece && !translation.conditions.empty()) return compute({});
+    if (!piece && (!translation.conditions.empty() || !translation.outputs.empty())) return compute({});
     return piece;
   }
 
@@ -197,14 +198,22 @@ class PieceScan {
     return database_.run(sql);
   }
 
+  /// The statistics of the row groups usually tell.
+  bool has_exception(const Translation& translation) const {
+    return std::ranges::any_of(translation.exceptions, [&](const std::string& exception) {
+      const auto result = select({fetched_[0]}, end_, {exception}, 0);
+      return !result || (*result)->next_chunk() != Handle();
+    });
+  }
+
   static std::vector<DuckType> types_of_terms(const std::vector<Term>& terms) {
     std::vector<DuckType> types;
     for (const Term& term : terms) types.push_back(term.type);
     return types;
   }
 
-  static void append_rows(const std::vector<Row>& rows, wire::Piece& piece) {
-    Bytes encoded;
+  static void append_rows(std::span<const Row> rows, wire::Piece& piece) {
+    static Bytes encoded;  // keeps its memory
     for (const Row& row : rows) {
       encoded.clear();
       append_row(row, encoded);
@@ -242,6 +251,34 @@ class PieceScan {
       piece->set_duckdb_work(wire::Piece::AGGREGATED);
       return std::move(*piece);
     }
+  }
+
+  SqlResult<wire::Piece> project(const Translation& translation) const {
+    const uint64_t end = std::min(end_, first_ + piece_rows_max);
+    std::vector<Term> terms = translation.outputs;
+    terms.push_back(fetched_[0]);
+    TRY(const auto result, select(terms, end, translation.conditions, 0));
+    wire::Piece piece;
+    piece.set_duckdb_work(translation.conditions.empty() ? wire::Piece::DECODED : wire::Piece::FILTERED);
+    uint64_t next_row = first_;
+    while (piece.rows().size() < piece_bytes_wanted) {
+      TRY(const Handle chunk, result->next_chunk());
+      if (chunk == nullptr) {
+        next_row = end;
+        break;
+      }
+      TRY(std::vector<Row> rows, rows_of_chunk(chunk, types_of_terms(terms)));
+      for (Row& row : rows) {
+        const auto number = static_cast<uint64_t>(std::get<int64_t>(row.back()));
+        if (number < next_row) return sql_error(sqlstate::data_corrupted, "its rows are out of order");
+        next_row = number + 1;
+        row.pop_back();
+        if (!is_deleted(job_.scan().deleted_rows(), number)) append_rows({&row, 1}, piece);
+        if (piece.rows().size() >= piece_bytes_wanted) break;
+      }
+    }
+    end_piece(piece, next_row);
+    return piece;
   }
 
   SqlStatus run_plan(const Changes& batch, wire::Piece& piece) const {
