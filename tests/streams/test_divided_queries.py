@@ -53,6 +53,34 @@ def test_divided_queries_answer_as_postgresql_does(pair, table):
     assert sum(sent for _, sent in done.values()) < 1000
 
 
+JOINS = """
+    SELECT count(*), sum(a.n) FROM {0} a JOIN picks p ON a.n = p.big
+    SELECT p.small, count(a.n) FROM picks p LEFT JOIN {0} a ON a.n = p.small GROUP BY 1 ORDER BY 1
+    SELECT count(*), count(p.big) FROM {0} a LEFT JOIN picks p ON a.n = p.big
+    SELECT count(*), count(a.n) FROM {0} a FULL JOIN picks p ON a.n = p.big
+    SELECT n FROM {0} WHERE n IN (SELECT small FROM picks) ORDER BY 1
+    SELECT count(*) FROM {0} WHERE n NOT IN (SELECT big FROM picks)
+    SELECT count(*) FROM {0} WHERE NOT EXISTS (SELECT FROM picks WHERE big = n)
+    SELECT big FROM picks WHERE NOT EXISTS (SELECT FROM {0} WHERE n = big) ORDER BY 1
+    SELECT count(*) FROM {0} JOIN picks ON n = big AND small > 30000
+    SELECT who FROM {0} JOIN (VALUES (5), (59000)) v (k) ON n = k ORDER BY 1
+    SELECT count(*) FROM {0} a, {0} b, plain c WHERE a.n = b.n AND b.n = c.n AND a.who = 'u7' AND c.part > 99
+    SELECT count(*) FROM {0} JOIN picks ON n = big AND (who = 'u7' AND small = 7 OR who = 'u0' AND small IS NULL)
+    SELECT a.who FROM {0} a JOIN picks ON a.n = big WHERE small >= (SELECT max(n) FROM {0} WHERE n = small) ORDER BY 1
+    SELECT count(*) FROM (SELECT n FROM {0} WHERE 1 / (n - 50000) = 0 OFFSET 0) a JOIN picks ON n = big"""
+
+
+@pytest.mark.parametrize("table", ["claps", "plain"])
+def test_the_keys_of_a_join_filter_the_leaders_scans(pair, table):
+    for connection in pair:
+        connection.execute("DROP TABLE IF EXISTS picks; CREATE TABLE picks (small smallint, big bigint); INSERT INTO picks VALUES "
+                           "(7, 7), (7, 7), (NULL, 60000), (-1, NULL), (300, 8388615), (20000, -9223372036854775807)")
+    assert_same_outcomes(pair, JOINS.format(table))
+    done = shares(pair[0], f"SELECT who FROM {table} JOIN picks ON n = small")
+    assert sum(rows for rows, _ in done.values()) == COUNT
+    assert sum(sent for _, sent in done.values()) < 3000
+
+
 def test_a_leader_gives_a_transaction_its_own_rows_columns_and_snapshot(cluster, pair):
     assert_same_outcomes(pair, """
         SELECT n, count(*), min(who) FROM copies GROUP BY 1 ORDER BY 1

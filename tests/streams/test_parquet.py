@@ -108,6 +108,15 @@ def numbers(cluster):
         sql("CREATE TABLE numbers () WITH (file = '/numbers', format = 'parquet')")
 
 
+def test_no_row_is_lost_where_few_match_and_then_many(sql):
+    """DuckDB could hold the few back, until the piece has ended."""
+    sql("COPY (SELECT n, CASE WHEN n > 3000 OR n = 5 THEN n + 1 ELSE 0 END AS next, repeat('x', 5000) || n AS long "
+        "FROM generate_series(1, 6000) n) TO '/sparse.parquet'")
+    sql("CREATE TABLE sparse () WITH (file = '/sparse.parquet')")
+    for output in "long", "upper(long)":
+        assert [n for n, _ in sql(f"SELECT n, {output} FROM sparse WHERE n < next")] == [5, *range(3001, 6001)]
+
+
 @pytest.mark.parametrize("table", ["slow_files", "slow_columns"])
 def test_the_command_shows_the_splits_of_a_long_query(cluster, sql, table):
     parts = [f"SELECT {n} AS n FROM generate_series(1, 1000)" for n in (0, 40_000, 40_000)]

@@ -3,6 +3,7 @@
 A longer search: SQL_FIRST_SEED=100 SQL_SEEDS=50 pytest tests/streams/test_random_parquet.py"""
 
 import collections
+import contextlib
 import os
 import random
 import re
@@ -60,7 +61,8 @@ def load(sql, judge, table, definition, rows):
     """Makes the table in both, and as files_TABLE and columns_TABLE. Its first column divides the rows among the files."""
     for connection in judge, sql.connection:
         connection.execute(f"CREATE TABLE {table} (part int, {definition})")
-        connection.execute(f"INSERT INTO {table} VALUES " + ", ".join(f"({', '.join(row)})" for row in rows))
+        if rows:
+            connection.execute(f"INSERT INTO {table} VALUES " + ", ".join(f"({', '.join(row)})" for row in rows))
     stored = ", ".join(column.name for column in judge.execute(f"TABLE {table}").description[1:])
     sql(f"CREATE TABLE columns_{table} (part int, {definition}) WITH (format = 'iceberg')")
     for part in range(FILES):
@@ -84,7 +86,7 @@ def answer(connection, text, has_defined_spelling=True):
 
 
 def over_files(text, kind="files"):
-    return re.sub(r"\b(left|right|edges)_\d+\b", rf"{kind}_\g<0>", text)
+    return re.sub(r"\b(left|right|edges|joined|few|none)_\d+\b", rf"{kind}_\g<0>", text)
 
 
 @pytest.mark.parametrize("seed", SEEDS)
@@ -185,6 +187,95 @@ def test_scans_of_extreme_values(sql, judge, seed):
         change = scans.choose([f"DELETE FROM {table}"] + [f"UPDATE {table} SET {name} = {scans.value(name)}"] * 4)
         for text in f"{change} WHERE {condition} RETURNING *", f"TABLE {table}", scans.query(table):
             assert answer(sql.connection, over_files(text, "columns")) == answer(judge, text), text
+
+
+class Joins(Scans):
+    """Joins on integers of any two types, so that one input's keys filter the scan of another."""
+
+    def __init__(self, seed, tables):
+        super().__init__(seed)
+        self.tables = tables
+
+    def side(self, may_fail):
+        table, key = self.choose(self.tables), self.choose(INTEGERS)
+        rows = f"{table} WHERE {self.condition(0)}"
+        failing = [f"(SELECT part, h, i / h AS i, b, s FROM {table})", f"(SELECT * FROM {table} WHERE 7 / i <> 3)",
+                   f"(SELECT part, h, i, b::int AS b, s FROM {table})",
+                   f"(SELECT part, h, i, 7 / min(b) AS b, min(s) AS s FROM {table} GROUP BY 1, 2, 3)"]
+        return self.choose([table] * 3 + [f"(SELECT * FROM {rows})"] * 4 + failing * may_fail + [
+            f"(SELECT part, h, max(i) AS i, count(*) AS b, min(s) AS s FROM {rows} GROUP BY 1, 2 HAVING count(*) < 3)",
+            f"(SELECT part, h, i, b, s FROM {table} ORDER BY {key}, 1, 2, 3, 4, 5 LIMIT 9)",
+            f"(SELECT part, h, i, coalesce(b, 1) AS b, s FROM {rows} UNION ALL VALUES (1, 3::smallint, 100, NULL::bigint, 'a'))",
+            "(SELECT * FROM (VALUES (0, 1::smallint, -7, 5000000000, 'A'), (3, NULL, 100, -3, '')) v (part, h, i, b, s))"])
+
+    def match(self, new, earlier):
+        def test(name):
+            column = self.choose(INTEGERS + ["s"])
+            return self.choose([f"{name}.{column} {self.choose(['=', '<', '<>'])} {self.value(column)}", f"{name}.{column} IS NULL"])
+
+        old = self.choose(earlier)
+        keys = [f"{new}.{self.choose(INTEGERS)} {self.choose(['='] * 7 + ['IS NOT DISTINCT FROM'])} {old}.{self.choose(INTEGERS)}"
+                for _ in range(self.choose([1, 1, 1, 2]))]
+        either = f"({test(new)} AND {test(old)} OR {test(self.choose([new, old]))} AND {test(self.choose(earlier))})"
+        return " AND ".join(keys + self.choose([[], [], [either], [f"{new}.s <> {old}.s"]]))
+
+    def query(self, may_fail=False):
+        names, joined = ["a"], f"{self.side(may_fail)} a"
+        for name in "bc"[:self.random.randint(0, 2)]:
+            kind = self.choose(["", "", "", "LEFT", "RIGHT", "FULL"])
+            joined += f" {kind} JOIN {self.side(may_fail)} {name} ON {self.match(name, names)}"
+            names.append(name)
+        conditions = []
+        for _ in range(self.random.randint(len(names) == 1, 2)):
+            rows, value = f"FROM {self.side(may_fail)} x", f"{self.choose(names)}.{self.choose(INTEGERS)}"
+            exists = f"EXISTS (SELECT {rows} WHERE {self.match('x', names)})"
+            conditions.append(self.choose([
+                exists, exists, f"NOT {exists}", f"({exists} OR {value} = 1)",
+                f"{value} {self.choose(['', '', 'NOT '])}IN (SELECT {self.choose(INTEGERS)} {rows})",
+                f"{value} >= (SELECT {self.choose(['count(*)', 'min(x.i)'])} {rows} WHERE {self.match('x', names)})"]))
+        outputs = ", ".join(f"{name}.{self.choose(INTEGERS)}" for name in names)
+        return f"SELECT {outputs}, count(*) FROM {joined} WHERE {' AND '.join(conditions or ['true'])} GROUP BY {outputs}"
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_joins_whose_keys_filter_scans(sql, judge, seed):
+    """Small plain tables are not filtered, so they show which errors a query has."""
+    counts = {f"joined_{seed}": 40, f"few_{seed}": 6, f"none_{seed}": 0}
+    joins, filtered, failed = Joins(seed, [f"joined_{seed}"] * 8 + [f"few_{seed}"] * 4 + [f"none_{seed}"]), 0, 0
+    for table, count in counts.items():
+        load(sql, judge, table, ", ".join(f"{name} {kind}" for name, (kind, _, _) in list(EDGES.items())[1:]),
+             [joins.row(number) for number in range(count)])
+    for number in range(150):
+        may_fail = number % 3 == 0
+        query = joins.query(may_fail)
+        expected = answer(sql.connection, query)
+        if not may_fail:
+            with contextlib.suppress(psycopg.errors.FeatureNotSupported):  # a full join without an equality
+                assert answer(judge, query) == expected, query
+        for kind in "files", "columns":
+            got = answer(sql.connection, over_files(query, kind))
+            # Of several errors, any may come first.
+            assert got == expected or (isinstance(got, str) and isinstance(expected, str) and may_fail), query
+        failed += isinstance(expected, str)
+        if not isinstance(expected, str):
+            filtered += "has_key_bit" in str(sql(f"EXPLAIN ANALYZE {over_files(query, 'columns')}"))
+    assert filtered > 25 and failed > 5
+
+
+@pytest.mark.parametrize("seed", [0])
+def test_dates_compared_with_timestamps(sql, judge, seed):
+    """The cast of a very late date fails, also where a later condition would drop its row."""
+    days = ["'2024-02-28'", "'2024-02-29'", "'2024-03-01'", "'infinity'", "'-infinity'", "NULL", "'1969-12-31'", "'280000-01-01'"]
+    for table, dates in ("edges_100", days), ("edges_101", days + ["'5874897-12-31'"]):
+        load(sql, judge, table, "d date", [[str(number % FILES), date] for number, date in enumerate(dates)])
+        for sign in "=", "<>", "<", "<=", ">", ">=":
+            for time in "2024-02-29", "2024-02-29 00:00:01", "1969-12-31", "1969-12-31 12:00", "infinity":
+                query = f"SELECT part, count(*) FROM {table} WHERE d::timestamp {sign} '{time}' AND part + 0 > -1 GROUP BY 1"
+                for text in query, query.replace("part + 0 > -1", "coalesce(d, d) < '2025-01-01'"):
+                    expected = answer(sql.connection, text)
+                    assert expected == "22008" if table == "edges_101" else expected == answer(judge, text), text
+                    for kind in "files", "columns":
+                        assert answer(sql.connection, over_files(text, kind)) == expected, text
 
 
 @pytest.mark.parametrize("seed", [0])

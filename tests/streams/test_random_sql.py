@@ -158,6 +158,11 @@ class Trial:
         for _ in range(5):
             query = self.generator.unnamed_query()
             self.compare(query, query.text)
+        # A held snapshot counts every table as large, so its scans are divided, and filtered by the keys of joins.
+        self.sql("BEGIN ISOLATION LEVEL REPEATABLE READ")
+        for query in self.queries.values():
+            self.compare(query, query.text)
+        self.sql("COMMIT")
 
 
 @pytest.mark.parametrize("seed", SEEDS)

@@ -5,6 +5,8 @@
 #include "engine/base/ascii.h"
 #include "engine/base/contains.h"
 #include "front/http/http_message.h"
+#include "services/streams/functions/key_bits.h"
+#include "services/streams/parquet/translation.h"
 #include "services/streams/sql/terms.h"
 #include "services/streams/types/formats.h"
 
@@ -82,7 +84,10 @@ bool excludes(const Plan& plan, const FolderValues& values) {
   // This runs on the core, so a slow condition is left to the workers.
   constexpr uint64_t folder_work_max = 100'000;
   WorkMeter meter(folder_work_max);
-  return std::ranges::any_of(map->conditions, [&](const Expression& condition) {
+  // The filters of joins come last, and must not hide the errors of the query's own conditions.
+  const auto filters = std::ranges::find(map->conditions, &key_bit_function(), &Expression::function);
+  const auto end = std::any_of(map->conditions.begin(), filters, can_raise_error) ? filters : map->conditions.end();
+  return std::any_of(map->conditions.begin(), end, [&](const Expression& condition) {
     const bool needs_file =
         sql::any_column(condition, [&](uint32_t place) { return !contains(values.columns, place); });
     return !needs_file && !holds(condition, values.row).value_or(true) && !meter.has_stopped();

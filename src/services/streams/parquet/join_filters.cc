@@ -17,7 +17,9 @@ using sql::JoinKind;
 using sql::Kind;
 
 constexpr size_t filtered_operators_max = 200, filtered_plan_bytes_max = 256 << 10, filtered_joins_max = 32;
-constexpr size_t repeated_inputs_max = 8, key_sets_max = 16, given_key_bytes_max = 8 << 20;
+constexpr size_t repeated_inputs_max = 8, key_sets_max = 16;
+/// Of the Bloom filters. Beyond these, only the range of the keys filters.
+constexpr size_t input_key_bytes_max = 2 << 20, query_key_bytes_max = 8 << 20;
 /// A guess of the rows that a condition or a grouping leaves.
 constexpr double share_left = 1.0 / 3;
 
@@ -114,8 +116,10 @@ class JoinFilters::Tracer {
     std::vector<Field> found;
     for (std::set<Field> open{start}; !open.empty();) {
       const Field field = open.extract(std::prev(open.end())).value();
-      if (!has_join_[field.place]) found.push_back(field);
-      if (has_join_[field.place]) open.merge(fields_below(field));
+      if (has_join_[field.place])
+        open.merge(fields_below(field));
+      else
+        found.push_back(field);
     }
     return found;
   }
@@ -126,12 +130,14 @@ class JoinFilters::Tracer {
     std::vector<Field> found;
     for (std::set<Field> open{start}; !open.empty();) {
       const Field field = open.extract(std::prev(open.end())).value();
-      if (!may_lose_rows(field)) continue;
+      if (!may_lose_rows(field.place)) continue;
       const auto* map = operator_at<op::Map>(plan, field.place);
       const bool reads_scan = map != nullptr && operator_at<op::Scan>(plan, map->from) != nullptr;
       for (const Field below : fields_below(field)) {
-        if (reads_scan) found.push_back({.place = field.place, .column = below.column});
-        if (!reads_scan) open.insert(below);
+        if (reads_scan)
+          found.push_back({.place = field.place, .column = below.column});
+        else
+          open.insert(below);
       }
     }
     return found;
@@ -200,14 +206,14 @@ class JoinFilters::Tracer {
   }
 
   /// Another reader would miss the rows, and so might an error. A scan's map tests its own conditions first.
-  bool may_lose_rows(Field field) const {
-    if (traits[field.place].readers != 1) return false;
-    if (const auto* join = operator_at<op::Join>(plan, field.place)) return !can_any_raise_error(join->conditions);
-    if (const auto* map = operator_at<op::Map>(plan, field.place)) {
+  bool may_lose_rows(uint32_t place) const {
+    if (traits[place].readers != 1) return false;
+    if (const auto* join = operator_at<op::Join>(plan, place)) return !can_any_raise_error(join->conditions);
+    if (const auto* map = operator_at<op::Map>(plan, place)) {
       const bool reads_scan = operator_at<op::Scan>(plan, map->from) != nullptr;
       return !can_any_raise_error(map->outputs) && (reads_scan || !can_any_raise_error(map->conditions));
     }
-    const auto* aggregate = operator_at<op::Aggregate>(plan, field.place);
+    const auto* aggregate = operator_at<op::Aggregate>(plan, place);
     if (aggregate == nullptr) return false;
     return std::ranges::all_of(aggregate->calls, [&](const op::Aggregate::Call& call) {
       using enum sql::CallKind;
@@ -259,7 +265,8 @@ std::vector<size_t> separate_scans(Plan& plan, std::span<const InputFacts> input
   }
   for (size_t input = 0; input < used.size(); ++input)
     for (uint32_t column = 0; column < plan.inputs[input].needed.size(); ++column)
-      if (!used[input].contains(column)) plan.inputs[input].needed[column] = false;
+      if (inputs[separation.originals[input]].is_repeatable && !used[input].contains(column))
+        plan.inputs[input].needed[column] = false;
   return std::move(separation.originals);
 }
 
@@ -277,11 +284,18 @@ JoinFilters::JoinFilters(Plan& plan, std::span<const InputFacts> inputs) {
     if (join->kind != JoinKind::inner || can_any_raise_error(join->conditions)) continue;
     for (const Expression& condition : join->conditions) {
       if (condition.kind != Kind::any) continue;
-      for (auto& [map, branches] : tracer.implied_by(*join, condition))
-        std::get<op::Map>(plan.operators[map].does).conditions.push_back(sql::connected(Kind::any, branches));
+      for (auto& [map, branches] : tracer.implied_by(*join, condition)) {
+        Expressions& own = std::get<op::Map>(plan.operators[map].does).conditions;
+        // A condition on folders' columns would skip files, and so their errors.
+        if (!can_any_raise_error(own)) own.push_back(sql::connected(Kind::any, branches));
+      }
     }
   }
+  estimate_rows(tracer, inputs);
+}
 
+void JoinFilters::estimate_rows(const Tracer& tracer, std::span<const InputFacts> inputs) {
+  const Plan& plan = tracer.plan;
   for (const InputFacts& input : inputs) rows_.push_back(input.rows);
   for (Keys& keys : keys_)
     if (const std::optional<size_t> input = tracer.input_of(keys.of.place)) keys.input_rows = rows_[*input];
@@ -349,29 +363,27 @@ double JoinFilters::expected_rows(size_t input) const {
 
 std::vector<JoinFilters::Filter> JoinFilters::take_filters(size_t input) {
   std::vector<Filter> filters;
+  const size_t bytes_max = std::min(given_bytes_ + input_key_bytes_max, query_key_bytes_max);
   for (const Link& link : links_)
     if (link.input == input && keys_[link.keys].has_all)
-      filters.push_back({.map = link.map, .conditions = conditions_for(link)});
+      filters.push_back({.map = link.map, .conditions = conditions_for(link, bytes_max)});
   std::erase_if(links_, [&](const Link& link) { return link.input == input; });
   return filters;
 }
 
-Expressions JoinFilters::conditions_for(const Link& link) {
+Expressions JoinFilters::conditions_for(const Link& link, size_t given_bytes_max) {
   constexpr uint64_t bytes_per_key_max = 32;
   const Keys& keys = keys_[link.keys];
-  if (keys.count == 0) return {sql::truth(false)};
   Expression key = link.column;
   if (key.type != Type::int8) key = sql::call_of(*find_cast(key.type, Type::int8, CastContext::implicit), {key});
 
-  Expressions conditions;
   const uint64_t span = static_cast<uint64_t>(keys.greatest) - static_cast<uint64_t>(keys.least);
-  const size_t bytes = std::bit_ceil(std::min({span / 8 + 1, keys.count * bytes_per_key_max, keys.bits.size()}));
+  size_t bytes = std::bit_ceil(std::min({span / 8 + 1, keys.count * bytes_per_key_max, keys.bits.size()}));
   const bool fills_range = keys.count > span;
-  if (!fills_range && given_bytes_ + bytes <= given_key_bytes_max) {
-    given_bytes_ += bytes;
-    Bytes bits = folded_bits(keys.bits, bytes);
-    conditions.push_back(sql::call_of(key_bit_function(), {key, sql::constant(Type::bytea, std::move(bits))}));
-  }
+  if (fills_range || given_bytes_ + bytes > given_bytes_max) bytes = 1;
+  given_bytes_ += bytes;
+  Expressions conditions{
+      sql::call_of(key_bit_function(), {key, sql::constant(Type::bytea, folded_bits(keys.bits, bytes))})};
   // The statistics of files and row groups can use these.
   for (const auto& [sign, bound] : {std::pair{">=", keys.least}, std::pair{"<=", keys.greatest}}) {
     const Function* comparison = *resolve_operator(sign, std::array{Type::int8, Type::int8});

@@ -22,7 +22,7 @@ std::vector<size_t> separate_scans(Plan& plan, std::span<const InputFacts> input
 
 class JoinFilters {
  public:
-  /// Further conditions for the map at that place, which reads a scan.
+  /// Further conditions for the map at that place, which reads a scan. The first calls key_bit_function().
   struct Filter {
     uint32_t map = 0;
     std::vector<Expression> conditions{};
@@ -47,11 +47,12 @@ class JoinFilters {
   /// The values that a column has had.
   struct Keys {
     Field of;
-    double input_rows = 0, rows = 0;
+    double input_rows = 0, rows = 0;  // their quotient tells how much the keys filter
     int64_t least = INT64_MAX, greatest = INT64_MIN;
     uint64_t count = 0;  // of the bits that are set
     Bytes bits{};
-    bool has_all = false, has_gap = false;
+    bool has_gap = false;  // some rows went to a file unseen
+    bool has_all = false;
   };
   /// Only rows with one of these keys matter.
   struct Link {
@@ -62,8 +63,9 @@ class JoinFilters {
   };
   class Tracer;
 
+  void estimate_rows(const Tracer& tracer, std::span<const InputFacts> inputs);
   void add_links(const Tracer& tracer, Field known, Field filtered);
-  std::vector<Expression> conditions_for(const Link& link);
+  std::vector<Expression> conditions_for(const Link& link, size_t given_bytes_max);
 
   std::vector<double> rows_;  // by input, after its own conditions
   std::vector<Keys> keys_;

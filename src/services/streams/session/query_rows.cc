@@ -314,16 +314,15 @@ parquet::InputFacts facts_of(const Schema& schema, const Input& input, const Row
   const Entry* entry = schema.find(input.relation);
   const bool is_divided = reader.divided != nullptr;
   const bool is_stored = entry != nullptr && entry->is_stored();
-  const bool is_counted = is_stored || (entry != nullptr && entry->reads_parquet());
-  parquet::InputFacts facts{.rows = static_cast<double>(reader.relation_rows),
-                            .is_divided = is_divided,
-                            .is_repeatable = is_divided && is_counted};
-  if (!is_divided && (!input.prefix.empty() || !input.among.empty())) facts.rows = 1;
+  const bool is_parquet = entry != nullptr && entry->reads_parquet();
+  const bool is_looked_up = !is_divided && (!input.prefix.empty() || !input.among.empty());
+  const bool is_source = !is_stored && input.part == Input::Part::rows && !is_system(input.relation);
   // A snapshot that a transaction holds has no counts.
-  else if (is_stored ? is_divided && facts.rows == 0
-                     : !is_counted && input.part == Input::Part::rows && !is_system(input.relation))
-    facts.rows = unknown_rows;
-  return facts;
+  const bool is_uncounted = !is_parquet && (is_source || (is_divided && reader.relation_rows == 0));
+  const double rows = is_uncounted ? unknown_rows : static_cast<double>(reader.relation_rows);
+  return {.rows = is_looked_up ? 1 : rows,
+          .is_divided = is_divided,
+          .is_repeatable = is_divided && (is_stored || is_parquet)};
 }
 
 /// A query with as much of its work at the rows of its inputs as can be.

@@ -133,16 +133,20 @@ SqlStatus Pipeline::filter(Expressions conditions) {
   for (Expression& condition : conditions)
     (refers_to(condition, Slot::subquery) ? with_subqueries : plain).push_back(std::move(condition));
   // The plain conditions come first, so that fewer rows are joined with subqueries.
-  for (Expressions* part : {&plain, &with_subqueries}) {
-    for (Expression& condition : *part) {
+  std::vector<Expressions> parts;
+  parts.push_back(std::move(plain));
+  for (Expression& condition : with_subqueries) {
+    // In a query, each subquery is computed only for the rows that are left. A view keeps the plan that it always got.
+    if (parts.size() == 1 || !block_.context.is_for_view()) parts.emplace_back();
+    parts.back().push_back(std::move(condition));
+  }
+  for (Expressions& part : parts) {
+    for (Expression& condition : part) {
       if (condition.kind == Kind::column && slot_of(condition.column) == Slot::subquery)
         TRY_STATUS(join_subquery(block_.subqueries[index_of(condition.column)], true));
       TRY_STATUS(resolve(condition));
-      // The next subquery is then computed only for the rows that are left. A view keeps the plan that it always got.
-      if (part == &with_subqueries && !block_.context.is_for_view())
-        rows_ = graph_.filter(rows_, list_of(std::move(condition)));
     }
-    if (part == &plain || block_.context.is_for_view()) rows_ = graph_.filter(rows_, std::move(*part));
+    rows_ = graph_.filter(rows_, std::move(part));
   }
   return {};
 }
