@@ -73,8 +73,9 @@ JOINS = """
 @pytest.mark.parametrize("table", ["claps", "plain"])
 def test_the_keys_of_a_join_filter_the_leaders_scans(pair, table):
     for connection in pair:
-        connection.execute("DROP TABLE IF EXISTS picks; CREATE TABLE picks (small smallint, big bigint); INSERT INTO picks VALUES "
-                           "(7, 7), (7, 7), (NULL, 60000), (-1, NULL), (300, 8388615), (20000, -9223372036854775807)")
+        connection.execute("DROP TABLE IF EXISTS picks; CREATE TABLE picks (small smallint, big bigint)")
+        connection.execute("INSERT INTO picks VALUES (7, 7), (7, 7), (NULL, 60000), (-1, NULL), (300, 8388615), "
+                           "(20000, -9223372036854775807)")
     assert_same_outcomes(pair, JOINS.format(table))
     done = shares(pair[0], f"SELECT who FROM {table} JOIN picks ON n = small")
     assert sum(rows for rows, _ in done.values()) == COUNT

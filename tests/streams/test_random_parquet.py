@@ -211,7 +211,7 @@ class Joins(Scans):
     def match(self, new, earlier):
         def test(name):
             column = self.choose(INTEGERS + ["s"])
-            return self.choose([f"{name}.{column} {self.choose(['=', '<', '<>'])} {self.value(column)}", f"{name}.{column} IS NULL"])
+            return f"{name}.{column} " + self.choose([f"{self.choose(['=', '<', '<>'])} {self.value(column)}", "IS NULL"])
 
         old = self.choose(earlier)
         keys = [f"{new}.{self.choose(INTEGERS)} {self.choose(['='] * 7 + ['IS NOT DISTINCT FROM'])} {old}.{self.choose(INTEGERS)}"
