@@ -17,6 +17,7 @@ constexpr const char* duckdb_settings[] = {"async_threads = 0",
                                            "enable_external_file_cache = false",  // all files have the same path
                                            "enable_geoparquet_conversion = false",
                                            "preserve_insertion_order = false",  // ROW_GROUP_SIZE_BYTES needs it
+                                           "enable_caching_operators = false",  // they would reorder a scan's rows
                                            "TimeZone = 'UTC'",
                                            "enable_external_access = false",
                                            "lock_configuration = true"};
@@ -74,6 +75,13 @@ Status find_functions(const LoadedLibrary& library) {
   FIND(register_table_function);
   FIND(bind_add_result_column);
   FIND(function_set_error);
+  FIND(create_logical_type);
+  FIND(create_scalar_function);
+  FIND(scalar_function_set_name);
+  FIND(scalar_function_add_parameter);
+  FIND(scalar_function_set_return_type);
+  FIND(scalar_function_set_function);
+  FIND(register_scalar_function);
 #undef FIND
   if (!missing.empty()) return unusable_library("this one lacks " + missing);
   return {};
