@@ -1,4 +1,4 @@
-"""cmake/precompiled.cmake, on a project of one source with a system header of its own."""
+"""cmake/precompiled.cmake, on a project of one source with a system header beside it."""
 import os
 import pathlib
 import subprocess
@@ -8,7 +8,8 @@ PROJECT = """
 cmake_minimum_required(VERSION 3.25)
 project(small CXX)
 include(cmake/precompiled.cmake)
-include_directories(SYSTEM system)
+cmake_path(GET CMAKE_SOURCE_DIR PARENT_PATH outside)
+include_directories(SYSTEM ${outside}/system)
 precompile_headers(small HEADERS <library.h>)
 add_executable(program main.cc)
 use_precompiled_headers(program small)
@@ -17,18 +18,20 @@ use_precompiled_headers(program small)
 
 def test_a_system_header_that_changes_its_size_but_not_its_date(tmp_path):
     def run(*command):
-        return subprocess.run(command, cwd=tmp_path, check=True, stdout=subprocess.PIPE, text=True).stdout
+        return subprocess.run(command, cwd=project, check=True, stdout=subprocess.PIPE, text=True).stdout
 
     def install(text):
         header.write_text(text)
         os.utime(header, (1e9, 1e9))
 
+    project = tmp_path / "project"
+    project.mkdir()
     header = tmp_path / "system/library.h"
     header.parent.mkdir()
     install("#pragma once\n#define VERSION 1\n")
-    (tmp_path / "cmake").symlink_to(ROOT / "cmake")
-    (tmp_path / "CMakeLists.txt").write_text(PROJECT)
-    (tmp_path / "main.cc").write_text('#include <cstdio>\n#include <library.h>\nint main() { std::printf("%d", VERSION); }\n')
+    (project / "cmake").symlink_to(ROOT / "cmake")
+    (project / "CMakeLists.txt").write_text(PROJECT)
+    (project / "main.cc").write_text('#include <cstdio>\n#include <library.h>\nint main() { std::printf("%d", VERSION); }\n')
     run("cmake", "-G", "Ninja", "-B", "build", "-DCMAKE_BUILD_TYPE=Release", "-DCMAKE_CXX_COMPILER=clang++-19")
     assert "cmake_pch.hxx.pch" in run("ninja", "-C", "build")
     assert run("build/program") == "1"
