@@ -18,6 +18,7 @@ PURE_C = {
     "strerror_r", "fnmatch", "iscntrl", "islower", "ispunct", "isupper", "isxdigit", "memmem", "_setjmp", "longjmp",
     "sqrt", "log", "log2", "log10", "log1p", "exp", "exp2", "pow", "powf", "erfc", "floor", "ceil", "ceilf", "round", "fmod",
     "ldexp", "frexp", "scalbn", "nan", "rint", "trunc", "lround", "llround", "cbrt", "sin", "cos", "tan", "fmin", "fmax",
+    "asin", "acos", "atan", "atan2", "sinh", "cosh", "tanh", "asinh", "acosh", "atanh",
     "malloc", "calloc", "realloc", "free", "aligned_alloc", "posix_memalign", "malloc_usable_size",
     # Parts of the compiler's runtime.
     "_Unwind_Resume", "__udivti3", "__umodti3", "__divti3", "__modti3", "__muloti4", "__muldc3", "__clear_cache",
