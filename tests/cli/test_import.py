@@ -332,15 +332,15 @@ def test_errors_and_help_say_what_to_do(cluster):
 def test_one_file_goes_into_two_tables_at_once(cluster, tmp_path):
     path = tmp_path / "both.csv"
     path.write_text("k,v\n1,10\nx,20\n3,30\n")
-    for table in ("one", "two"):
+    for table in ("former", "latter"):
         assert cql(cluster, "-e", f"CREATE TABLE shop.{table} (k int PRIMARY KEY, v int)").returncode == 0
-    assert run(cluster, "import", "shop.one", path).returncode == 1
+    assert run(cluster, "import", "shop.former", path).returncode == 1
     with path.open() as held:
         fcntl.flock(held, fcntl.LOCK_EX)  # as an import that still runs
-        assert "was not finished" in run(cluster, "import", "shop.one", path).stderr
-        assert "column k" in run(cluster, "import", "shop.two", path).stderr
+        assert "was not finished" in run(cluster, "import", "shop.former", path).stderr
+        assert "column k" in run(cluster, "import", "shop.latter", path).stderr
     assert len(list(tmp_path.glob("both.csv*.asterism-import"))) == 2
-    for table in ("two", "one"):
+    for table in ("latter", "former"):
         done = run(cluster, "import", f"shop.{table}", path, "--resume", "--max-errors", "1", "--json")
         assert done.returncode == 0 and json.loads(done.stdout)["resumed"], done.stderr
         assert sorted(row["k"] for row in rows(cluster, f"SELECT k FROM shop.{table}")) == [1, 3]
