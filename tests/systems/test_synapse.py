@@ -48,7 +48,8 @@ def test_a_room_keeps_its_messages_when_a_datacenter_is_lost(synapse, cluster, p
     def call(method, path, **body):
         def attempt():
             try:
-                answer = session.request(method, f"http://127.0.0.1:{PORT}/_matrix/client/v3/{path}", json=body or None, timeout=60)
+                answer = session.request(method, f"http://127.0.0.1:{PORT}/_matrix/client/v3/{path}", json=body or None,
+                                         timeout=60)
             except requests.RequestException:
                 return None
             assert answer.ok or answer.status_code >= 500, answer.text

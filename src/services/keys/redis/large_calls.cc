@@ -1,6 +1,7 @@
 #include "services/keys/redis/large_calls.h"
 
 #include "engine/runtime/slices.h"
+#include "engine/runtime/timeout.h"
 #include "services/keys/commands/command.h"
 #include "services/keys/redis/pieces.h"
 

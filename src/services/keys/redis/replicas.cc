@@ -1,6 +1,7 @@
 #include "services/keys/redis/replicas.h"
 
 #include "engine/base/proto_fields.h"
+#include "engine/runtime/timeout.h"
 
 namespace asterism::keys {
 

@@ -39,8 +39,9 @@ std::optional<Value> bound_value(const Column& column, const std::optional<Bytes
   if (!bytes) return std::nullopt;
   if (column.type == Type::text) return *bytes;
   if (column.type == Type::numeric && !bytes->empty() && bytes->size() <= sizeof(Int128)) {
-    Int128 mantissa = static_cast<int8_t>(bytes->front());
-    for (const char byte : BytesView(*bytes).substr(1)) mantissa = mantissa * 256 + static_cast<uint8_t>(byte);
+    const bool is_negative = static_cast<uint8_t>(bytes->front()) >= 0x80;
+    Int128 mantissa = is_negative ? -1 : 0;
+    for (const char byte : *bytes) mantissa = mantissa * 256 + static_cast<uint8_t>(byte);
     return Numeric::from_int128(mantissa, column.limit->scale);
   }
   if (!is_integer(column.type) && !counts_time(column.type)) return std::nullopt;

@@ -72,7 +72,7 @@ json::object parsed_properties(std::string_view text) {
 }
 
 SqlResult<std::string> stored_properties(const json::object& properties) {
-  const std::string text = properties.empty() ? "" : json::serialize(properties);
+  std::string text = properties.empty() ? "" : json::serialize(properties);
   const auto is_text = [](const json::key_value_pair& each) { return each.value().is_string(); };
   if (text.size() <= namespace_properties_bytes_max && std::ranges::all_of(properties, is_text)) return text;
   return sql_error(sqlstate::program_limit_exceeded,

@@ -93,7 +93,7 @@ SqlStatus set_default(Context& context, Relation& table, size_t place, std::stri
   table.defaults[place] = std::move(text);
   TRY(const Expression meant, bind_default(context, table, place, context.session));
   TRY(const Expression stored, default_of(context, table, place));
-  if (!is_constant(meant) || meant == stored) return {};
+  if (meant.kind != Expression::Kind::constant || meant == stored) return {};
   std::string with_offset;
   append_text(meant.type, meant.value, with_offset);
   table.defaults[place] = fmt::format("'{}'::{}", with_offset, name_of(meant.type));
