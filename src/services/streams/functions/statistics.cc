@@ -15,7 +15,7 @@ SqlResult<Value> exact_ratio(const Numeric& dividend, const Numeric& divisor) {
 }
 
 /// The sums are null if there is no pair, so the count is positive.
-SqlResult<Value> exact_ratio_sums(const Function& self, Arguments in) {
+SqlResult<Value> statistic_of_sums(const Function& self, Arguments in) {
   const Numeric count(in.integer(0));
   const Numeric &x = in.numeric(1), &y = in.numeric(2);
   // The sums of products of deviations from the means, times the count.
@@ -41,7 +41,7 @@ SqlResult<Value> exact_ratio_sums(const Function& self, Arguments in) {
 void add_statistics(Registry& registry) {
   using enum Type;
   for (const std::string_view name : pair_statistics)
-    registry.add(name, {int8, numeric, numeric, numeric, numeric, numeric}, float8, exact_ratio_sums);
+    registry.add(name, {int8, numeric, numeric, numeric, numeric, numeric}, float8, statistic_of_sums);
 }
 
 }  // namespace asterism::streams
