@@ -186,6 +186,18 @@ TEST_F(IcebergTable, NoHistoryKeepsMoreThanTheNewestTwoThousandSnapshots) {
   EXPECT_THAT(expired_snapshots(metadata_, day_ms), ElementsAre(1, 2));
 }
 
+TEST(IcebergOptions, OnlyTheNamedOnesChangeAndAnAbsentOneIsReset) {
+  Relation table;
+  table.options["history"] = "2 s";
+  EXPECT_EQ(json::serialize(*updates_for_options(table, {"history"})),
+            R"([{"action":"set-properties","updates":{"history.expire.max-snapshot-age-ms":"2000"}},)"
+            R"({"action":"remove-properties"}])");
+  EXPECT_EQ(json::serialize(*updates_for_options(table, {"compaction"})),
+            R"([{"action":"set-properties"},{"action":"remove-properties","removals":["asterism.compaction"]}])");
+  table.options["history"] = "1 year";
+  EXPECT_FALSE(updates_for_options(table, {"history"}));
+}
+
 TEST_F(IcebergTable, StatisticsSkipAFileOnlyIfItYieldsNothing) {
   const auto table = Entry::read(definition_).value();
   parquet::wire::Outcome outcome;
