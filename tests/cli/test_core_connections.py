@@ -69,10 +69,12 @@ def test_both_cores_take_connections(cluster, port, used):
         client.close()
 
 
-ENDLESS_JOIN = "SELECT count(*) FROM generate_series(1, 50000) a, generate_series(1, 50000) b WHERE a + b < 0"
+# It takes hours, and meets no limit.
+ENDLESS_MATCHING = ("SELECT count(*) FROM generate_series(1, 500000) n "
+                    "WHERE repeat('a', 20000) || n LIKE '%' || repeat('a', 10000) || 'b'")
 
 
-@pytest.mark.parametrize("port, endless", [("postgresql", "SELECT pg_sleep(600)"), ("sql", ENDLESS_JOIN)])
+@pytest.mark.parametrize("port, endless", [("postgresql", "SELECT pg_sleep(600)"), ("sql", ENDLESS_MATCHING)])
 @pytest.mark.parametrize("connections_between", [0, 1])
 def test_a_cancel_request_finds_its_session_from_either_core(cluster, port, endless, connections_between):
     node = cluster.nodes[0]
