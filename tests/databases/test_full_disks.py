@@ -51,7 +51,10 @@ def takes(cluster, text="INSERT INTO kept VALUES (0)"):
 
 def await_space(cluster):
     wait_until(lambda: takes(cluster), 60, "a write", every=0.2)
-    wait_until(lambda: min(free_mib(cluster, node) for node in range(3)) >= 250, 90, "the space", every=0.2)
+    try:
+        wait_until(lambda: min(free_mib(cluster, node) for node in range(3)) >= 250, 90, "the space", every=0.2)
+    finally:
+        print("free MiB:", [free_mib(cluster, node) for node in range(3)])
 
 
 @pytest.fixture

@@ -29,7 +29,7 @@ WHERE CASE WHEN statement = ANY (string_to_array({earlier}, ' ')) AND ({is_criti
   THEN pg_terminate_backend(pid) ELSE pg_cancel_backend(pid) END)sql";
 
 void DiskGuard::start() {
-  server_.set_saves_disk(false);
+  server_.set_thrift({});
   server_.supervise(watch_own_disk());
   server_.supervise(watch_other_disks());
   server_.supervise(keep_freeing());
@@ -83,9 +83,11 @@ void DiskGuard::decide() {
       reason_ += fmt::format(". A replication slot keeps {} MiB of WAL: see pg_replication_slots", kept >> 20);
     is_freeing_ = true;
   }
+  // A refusal may end before the checkpoint that frees the space.
+  const bool removes_wal = is_freeing_ || deciding_.is(Fullness::pressed);
+  server_.set_thrift({.removes_wal = removes_wal, .rests_autovacuum = is_refusing_});
   if (is_refusing_ == has_refused) return;
   stepped_at_ = wal_.flushed();
-  server_.set_saves_disk(is_refusing_);
   server_.group.changed.wake_all();
   if (is_refusing_)
     context.log.warning("PostgreSQL: {}", reason_);
@@ -185,7 +187,9 @@ Task<Status> DiskGuard::free_some() {
     co_return Status();
   }
   CO_TRY_STATUS(co_await measure_data());
-  is_freeing_ = is_refusing_ || wants_base() || wal_.instance.upload().pieces() > 0;
+  // A base backup may have ended meanwhile, whose predecessor the next step drops.
+  const bool has_history = wal_.instance.bases_size() > 1 && may_drop_history();
+  is_freeing_ = is_refusing_ || wants_base() || wal_.instance.upload().pieces() > 0 || has_history;
   co_return Status();
 }
 

@@ -60,8 +60,8 @@ Task<Status> watch_standbys_disk(Postmaster& server, const Standby& standby, Cat
     const NodeId primary{server.group.known().primary()};
     if (disk.is(Fullness::exhausted) && primary && primary != server.context.self)
       co_return fail(ErrorCode::no_space, "{}", nearly_full_words(server.context, disk));
-    server.set_saves_disk(disk.is(Fullness::pressed));
-    if (!server.saves_disk())
+    server.set_thrift({.removes_wal = disk.is(Fullness::pressed)});
+    if (!disk.is(Fullness::pressed))
       restart_points.cancel();
     else if (restart_points.size() == 0)
       restart_points.spawn(make_restart_points(standby, catalog));

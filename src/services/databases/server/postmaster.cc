@@ -117,7 +117,8 @@ Task<Status> Postmaster::start() {
 std::vector<std::string> Postmaster::wanted_settings() const {
   const bool has_small_disk = is_small_disk(context.member.log_files.reserve().bytes());
   return {"SETTINGS=" + settings_file(group.known(), has_small_disk),
-          "DUTY=" + duty_file(duty_) + (saves_disk_ ? "wal_recycle = off\nautovacuum = off\n" : "")};
+          "DUTY=" + duty_file(duty_) + (thrift_.removes_wal ? "wal_recycle = off\n" : "") +
+              (thrift_.rests_autovacuum ? "autovacuum = off\n" : "")};
 }
 
 Task<Status> Postmaster::write_settings() {
@@ -143,8 +144,8 @@ void Postmaster::set_duty(Duty duty) {
   group.changed.wake_all();
 }
 
-void Postmaster::set_saves_disk(bool saves) {
-  if (std::exchange(saves_disk_, saves) != saves) group.changed.wake_all();
+void Postmaster::set_thrift(Thrift thrift) {
+  if (std::exchange(thrift_, thrift) != thrift) group.changed.wake_all();
 }
 
 bool Postmaster::needs_restart() const {

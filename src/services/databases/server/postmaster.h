@@ -48,9 +48,13 @@ class Postmaster {
   Task<Status> follow_settings();
   /// Takes effect by start() or follow_settings(). The folder's mark must not say `always` for a duty without fsync.
   void set_duty(Duty duty);
-  /// Likewise. The server then removes old WAL instead of recycling it, and runs no autovacuum.
-  void set_saves_disk(bool saves);
-  bool saves_disk() const { return saves_disk_; }
+  struct Thrift {
+    bool removes_wal = false;  // instead of recycling it
+    bool rests_autovacuum = false;
+    bool operator==(const Thrift&) const = default;
+  };
+  /// Takes effect by start() or follow_settings().
+  void set_thrift(Thrift thrift);
   /// Whether it was started with other settings than it would be now.
   bool needs_restart() const;
   /// The server awaits a start-up packet on the stream.
@@ -85,7 +89,7 @@ class Postmaster {
   std::string started_with_;  // see server_settings.h
   std::string last_words_;    // for the error of a server that ends
   Duty duty_ = Duty::standby;
-  bool saves_disk_ = false;
+  Thrift thrift_;
   bool has_panicked_ = false;
   Status status_;
   std::unique_ptr<ServerProgram> server_;
