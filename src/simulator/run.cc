@@ -144,6 +144,7 @@ class Run {
   std::vector<std::unique_ptr<Workload>> workloads_;
   std::multimap<const ServiceDescriptor*, Workload*> service_workloads_;  // in the order of all_services()
   bool has_joined_stores_ = false;
+  Workload* view_over_shards_ = nullptr;  // one of `workloads_`
   std::unique_ptr<sim::Nemesis> nemesis_;
   std::unique_ptr<DiskDamage> damage_;
   std::unique_ptr<MemberLoad> members_;
@@ -375,8 +376,10 @@ void Run::add_service_workload(const ServiceDescriptor& service, Random& random)
     if (service.name == "streams" && spreads_views(options_.defects, has_planted_bug()))
       add(make_spread_views_load(*cluster_, verdict_));
     if (service.name == "databases")
-      if (auto load = make_followed_shards_load(*cluster_, verdict_, options_.defects, has_planted_bug()))
+      if (auto load = make_followed_shards_load(*cluster_, verdict_, options_.defects, has_planted_bug())) {
+        view_over_shards_ = load.get();
         add(std::move(load));
+      }
     const bool joins = joins_stores(service, options_.defects, has_planted_bug());
     const bool is_first = joins && !std::exchange(has_joined_stores_, true);
     if (auto load = is_first ? make_joined_stores_load(*cluster_, verdict_) : nullptr) add(std::move(load));
@@ -422,6 +425,8 @@ bool Run::add_restore(sim::SeededRandom random) {
     plan.workloads.push_back(workload);
   }
   if (plan.services.empty()) return false;
+  // A view that is restored without its topic sends rows again.
+  if (view_over_shards_ != nullptr && plan.services.contains("streams")) plan.workloads.push_back(view_over_shards_);
   workloads_.push_back(make_backup_load(*cluster_, verdict_, std::move(plan)));
   return true;
 }
