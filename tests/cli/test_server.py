@@ -181,9 +181,9 @@ def test_a_node_leaves_by_a_server_and_a_local_folder_stays(run, real, cluster, 
 
 
 def test_names_are_added_to_certificates(run, tmp_path):
-    def names(cluster):
+    def names(cluster, address="127.0.0.1"):
         context = ssl.create_default_context(cafile=cluster.data / "ca.pem")
-        with context.wrap_socket(socket.create_connection(("127.0.0.1", cluster.port), 60), server_hostname="localhost") as tls:
+        with context.wrap_socket(socket.create_connection((address, cluster.port), 60), server_hostname="localhost") as tls:
             return {name for _, name in tls.getpeercert()["subjectAltName"]}
 
     standard = {"127.0.0.1", "n1", "localhost", socket.gethostname()}
@@ -191,6 +191,8 @@ def test_names_are_added_to_certificates(run, tmp_path):
         assert names(first) == standard | {"a.example.test"}
     with Cluster(tmp_path / "data", 1, OTHER_PORT_OFFSET, tls_name="b.example.test,192.0.2.7") as again:
         assert names(again) == standard | {"a.example.test", "b.example.test", "192.0.2.7"}
+        assert run("node", "add", "--data", "data").returncode == 0
+        assert names(again, "127.0.0.2") == names(again) - {"n1", "127.0.0.1"} | {"n2", "127.0.0.2"}
     assert "only IP addresses and host names" in run("up", "--data", "data", "--tls-name", "a b").stderr
     assert "--tls-name needs --tls" in run("up", "--data", "plain", "--tls-name", "a").stderr
 

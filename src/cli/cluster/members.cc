@@ -309,13 +309,14 @@ Result<NodeConfig> new_node(const MemberCommandOptions& options, const boost::js
   return config;
 }
 
-Status begin_local_join(const MemberCommandOptions& options, NodeConfig& config, const std::string& replaced) {
+Status begin_local_join(const MemberCommandOptions& options, const NodeConfig& sibling, NodeConfig& config,
+                        const std::string& replaced) {
   boost::json::object body = introduction(config);
   if (!replaced.empty()) body["replaces"] = replaced;
   if (options.lose_data) body["lose_data"] = true;
   RealCore core;
   TRY_STATUS(check_ports_free(core, config));
-  if (config.tls.enabled()) TRY_STATUS(give_certificate(options.data, config));
+  if (config.tls.enabled()) TRY_STATUS(give_certificate(options.data, sibling, config));
   TRY_STATUS(save_node_config(config));
   Status begun = unless_begun(post_to_cluster(options.data, "/members/add", body), options.data,
                               replaced.empty() ? "add" : "replace", config.name);
@@ -379,7 +380,7 @@ Status join_node(const MemberCommandOptions& options) {
     config = std::move(*begun);
   } else {
     TRY(config, new_node(options, status, with_further_nodes(nodes), replaced ? &*replaced : nullptr));
-    TRY_STATUS(begin_local_join(options, config, member_replaced));
+    TRY_STATUS(begin_local_join(options, nodes.front(), config, member_replaced));
   }
   Watched watched{config.name};
   if (!running_process(config)) {

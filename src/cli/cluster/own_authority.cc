@@ -110,9 +110,14 @@ Status turn_tls_on(const ClusterOptions& options, std::vector<NodeConfig>& nodes
   return {};
 }
 
-Status give_certificate(const std::string& data, NodeConfig& node) {
+Status give_certificate(const std::string& data, const NodeConfig& sibling, NodeConfig& node) {
   TRY(const Identity authority, read_own_authority(data, node));
-  return certify(authority, node, {});
+  // A dead node may have lost its files.
+  std::vector<std::string> names =
+      certificate_names(read_file(tls_file(sibling, sibling.tls.certificate)).value_or(""));
+  std::erase(names, sibling.name);
+  std::erase(names, sibling.address);
+  return certify(authority, node, std::move(names));
 }
 
 Result<std::string> read_authority(const NodeConfig& node) {

@@ -21,8 +21,9 @@ std::string authority_path(const std::string& data);
 Status turn_tls_on(const ClusterOptions& options, std::vector<NodeConfig>& nodes);
 
 /// For a node that joins a cluster with TLS: a certificate of the cluster's own authority, in the node's folder.
+/// It has the further names of the certificate of `sibling`, a node of this machine.
 /// Errors: not_found where the cluster has certificates from elsewhere; io.
-Status give_certificate(const std::string& data, NodeConfig& node);
+Status give_certificate(const std::string& data, const NodeConfig& sibling, NodeConfig& node);
 
 /// Writes a new certificate, its key and the authority's certificate into the node's folder, and names them in its
 /// settings. Beside `names`, the certificate has the node's address and names. Errors: invalid_argument, io.
