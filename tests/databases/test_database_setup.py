@@ -142,3 +142,12 @@ def test_a_cluster_of_an_earlier_release_opens_no_port_unasked(tmp_path):
         assert cluster.nodes[0]["postgresql"] is None and cluster.nodes[0][REPLICA] is None
         assert "postgresql_port = 5432 in each node.toml" in must(cluster, "status")
     assert ports(tmp_path / "data", postgresql_port=5432) == (5432 + PORT_OFFSET, None)
+
+
+def test_status_tells_of_a_missing_locale(tmp_path):
+    with Cluster(tmp_path / "data", postgresql_superuser=True) as cluster:
+        sql(cluster, "CREATE DATABASE abroad")
+        sql(cluster, "UPDATE pg_database SET datcollate = 'xx_XX.UTF-8' WHERE datname = 'abroad'")
+        with pytest.raises(psycopg.OperationalError, match="locale is incompatible"):
+            connect(cluster, dbname="abroad")
+        wait_until(lambda: "lacks a database's locale" in command("status", "--data", cluster.data).stdout, 30, "the warning")

@@ -160,13 +160,18 @@ Task<Status> Postmaster::follow_log() {
   }
 }
 
+static bool has_line_beginning(BytesView text, std::string_view words) {
+  return text.starts_with(words) || text.contains(fmt::format("\n{}", words));
+}
+
 Status Postmaster::read_log() {
   TRY(const Bytes text, server_->take_log());
   if (text.empty()) return {};
   const uint64_t decodings_before = decodings();
   if (!context.defects.has(defect::ignore_early_commits)) early_commits_.scan(text);
   if (decodings() != decodings_before) group.changed.wake_all();
-  if (text.starts_with("PANIC") || text.contains("\nPANIC")) has_panicked_ = true;
+  if (has_line_beginning(text, "PANIC")) has_panicked_ = true;
+  if (has_line_beginning(text, "FATAL:  database locale is incompatible")) lacks_locale_ = true;
   BytesView rest = text;
   while (!rest.empty() && logged_lines_.take(context.executor.now(), logged_lines_per_second, logged_lines_at_once)) {
     const BytesView line = rest.substr(0, rest.find('\n'));

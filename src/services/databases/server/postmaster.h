@@ -71,6 +71,8 @@ class Postmaster {
 
   /// The server has found that it cannot go on with its files.
   bool has_panicked() const { return has_panicked_; }
+  /// It has refused a login, since this machine lacks the database's locale.
+  bool lacks_locale() const { return lacks_locale_; }
 
   const ServiceContext& context;
   InstanceGroup& group;
@@ -91,6 +93,7 @@ class Postmaster {
   Duty duty_ = Duty::standby;
   Thrift thrift_;
   bool has_panicked_ = false;
+  bool lacks_locale_ = false;
   Status status_;
   std::unique_ptr<ServerProgram> server_;
   EarlyCommits early_commits_;

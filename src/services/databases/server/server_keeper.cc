@@ -16,6 +16,8 @@ static constexpr Duration wait_per_primary = 400ms, primaries_wait_max = 2s;
 static constexpr Duration claim_limit = 5s, end_sessions_limit = 1s, primary_start_limit = 60s, late_start = 60s;
 static constexpr Duration shutdown_limit = 10s;
 static constexpr const char* waiting_for_room = "the server waits for room on its disk, which is nearly full";
+static constexpr const char* lacking_locale =
+    "this machine lacks a database's locale: compare locale -a with psql -l, install it, and restart the node";
 
 void ServerKeeper::start() {
   tasks_.spawn(reclaim_deleted(context_, group_));
@@ -288,8 +290,9 @@ Status ServerKeeper::check_creation() const {
 }
 
 std::string ServerKeeper::trouble_of_running() const {
+  if (!run_->primary.trouble().empty()) return run_->primary.trouble();
   const Testimony testimony = run_->witness.on_newest();
-  if (testimony.verdict() != Testimony::OBJECTS || !run_->primary.trouble().empty()) return run_->primary.trouble();
+  if (testimony.verdict() != Testimony::OBJECTS) return run_->server.lacks_locale() ? lacking_locale : "";
   const std::string remedy = run_->role == Report::PRIMARY ? "A new one is being stored"
                                                            : "Run asterism db switchover " + run_->server.in_command() +
                                                                  ", which stores a new one";
