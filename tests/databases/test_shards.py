@@ -138,6 +138,26 @@ def test_prepared_statements_pipelines_and_cursors(db):
     assert db.execute("UPDATE accounts SET balance = %s WHERE id = %s", [0, 1], prepare=True).rowcount == 1
 
 
+def test_a_held_cursor_keeps_its_rows_through_later_writes(db):
+    """Django's iterator() and dumpdata use one."""
+    db.execute("INSERT INTO accounts SELECT n, 0 FROM generate_series(31, 5000) n")
+    with db.cursor("held", withhold=True, scrollable=True) as cursor:
+        cursor.execute("SELECT id FROM accounts WHERE id > %s ORDER BY id", [1])
+        assert cursor.fetchmany(2) == [(2,), (3,)]
+        with db.transaction():
+            db.execute("DELETE FROM accounts WHERE id > 3")
+            assert cursor.fetchone() == (4,)
+        assert db.execute("SELECT count(*) FROM accounts").fetchone() == (3,)
+        cursor.scroll(-1)
+        assert [row[0] for row in cursor] == [*range(4, 5001)]
+    with pytest.raises(errors.DivisionByZero):
+        db.execute("DECLARE held NO SCROLL CURSOR WITH HOLD FOR SELECT 1 / (id - 2) FROM accounts")
+    with pytest.raises(errors.InvalidCursorName):
+        db.execute("FETCH held")
+    with pytest.raises(errors.FeatureNotSupported, match="within a transaction"), db.transaction():
+        db.execute("DECLARE held CURSOR WITH HOLD FOR TABLE accounts")
+
+
 def test_binary_values_and_limited_fetches_of_asyncpg(cluster, db):
     async def work():
         where = cluster.nodes[1]

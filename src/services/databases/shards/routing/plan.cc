@@ -208,8 +208,9 @@ class Planner {
   Plan plan_cursor(Node root) const {
     constexpr int64_t scroll = 0x02, with_hold = 0x20;
     Plan plan = plan_query(root["query"]);
-    if (plan.otherwise == Way::gather && (root["options"].integer() & (scroll | with_hold)) != 0)
-      refuse_otherwise(plan, refusal("a cursor across shards with SCROLL or WITH HOLD", pin_hint));
+    plan.is_held = (root["options"].integer() & with_hold) != 0;
+    if (plan.otherwise == Way::gather && (root["options"].integer() & scroll) != 0 && !plan.is_held)
+      refuse_otherwise(plan, refusal("a cursor across shards with SCROLL and without WITH HOLD", pin_hint));
     return plan;
   }
 

@@ -36,6 +36,7 @@ struct Plan {
   bool writes = false;
   bool reads_undistributed = false;  // tables, beside the mirrors
   bool reads_last_value = false;     // of a sequence, which is a matter of one server's session
+  bool is_held = false;              // a cursor WITH HOLD
   bool distributes = false;          // it calls a function that changes the kind of a table
   bool alters_reference = false;
   bool is_explained = false;  // as text

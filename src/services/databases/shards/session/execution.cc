@@ -252,7 +252,7 @@ Task<Result<Outcome>> Execution::await_outcome(RowSource source) {
 
 /// The gatherer opens its cursors on the shards only when it needs their rows.
 static Status check_source(const SessionShards& shards, RowSource source) {
-  if (source.shard != shards.gatherer() || source.writes == shards.deeds.writes) return {};
+  if (source.shard != shards.gatherer() || source.has_all_rows || source.writes == shards.deeds.writes) return {};
   return refusal("fetching from a read across shards after a later write", "Fetch all rows first.");
 }
 
@@ -325,13 +325,21 @@ Task<Status> Execution::check_gatherer(const Plan& plan) {
 
 Task<Result<Outcome>> Execution::gather(const Call& call) {
   const Plan& plan = call.prepared.plan;
+  if (plan.is_held && shards_.phase() != SessionShards::Phase::idle)
+    co_return refusal("a cursor across shards WITH HOLD within a transaction", "Declare it before BEGIN.");
   CO_TRY_STATUS(co_await check_gatherer(plan));
   shards_.need_snapshots();
   CO_TRY(ShardLink* const link, co_await enter(shards_.gatherer(), call));
   Piece whole{.text = plan.gather_text};
   for (size_t index = 0; index < call.arguments().parameters.size(); ++index) whole.parameters.push_back(index);
   queue_piece(*link, whole, call, {.shown = all_answers});
-  co_return co_await await_outcome({.shard = shards_.gatherer(), .writes = shards_.deeds.writes});
+  CO_TRY(Outcome outcome, co_await await_outcome({.shard = shards_.gatherer(), .writes = shards_.deeds.writes}));
+  if (!plan.is_held) co_return outcome;
+  // A commit stores the cursor's rows. The session's end of the transaction rolls the gatherer's next one back.
+  link->queue("COMMIT AND CHAIN");
+  CO_TRY_STATUS(co_await gathering_.finish());
+  outcome.source.has_all_rows = true;
+  co_return outcome;
 }
 
 /// The first shard goes first, so that two such statements do not wait for each other.

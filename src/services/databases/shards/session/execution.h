@@ -25,8 +25,9 @@ struct PreparedStatement {
 
 /// Where the rest of a portal's or a cursor's rows is.
 struct RowSource {
-  size_t shard = 0;     // or the gatherer
-  uint64_t writes = 0;  // of the transaction before it
+  size_t shard = 0;           // or the gatherer
+  uint64_t writes = 0;        // of the transaction before it
+  bool has_all_rows = false;  // the gatherer needs no shard any more
 };
 
 /// One execution of a statement.
