@@ -3,13 +3,14 @@
 import json
 import re
 import shutil
+import subprocess
 
 import pytest
 import requests
 
 import databases
 import queues
-from cluster import SMALL_DISK_MB, Cluster, command, nodes_agree, wait_until
+from cluster import ASTERISM, SMALL_DISK_MB, Cluster, command, nodes_agree, wait_until
 from cql import connect, keyspace
 from emergency import CONTENT, Topic, brokers, file_url, must, run, send, upload, wait_for_ok
 from kafka_clients import bootstrap
@@ -101,6 +102,30 @@ def test_a_full_node_may_be_stopped_although_files_lack_their_copy_on_it(small_d
         wait_until(lambda: "files: " in run(cluster, "node", "check", "n2").stdout, 30, "the missing copy to keep n2")
         wait_until(lambda: run(cluster, "node", "check", "n1").returncode == 0, 30, "the clearance of n1")
         must(cluster, "node", "stop", "n1")
+
+
+def test_the_departure_of_a_full_node_names_its_way_out(small_disk):
+    cluster = Cluster(small_disk.parent / "cluster", nodes=4)
+    with cluster:
+        upload(cluster, "/before")
+    move_n1_to(small_disk, cluster)
+    with cluster:
+        fill(small_disk / "ballast")
+        with connect(cluster, only=1) as driver:
+            session = driver.connect()
+            keyspace(session, "brim")
+            session.execute("CREATE TABLE brim.t (k uuid PRIMARY KEY, v text)")
+            insert = session.prepare("INSERT INTO brim.t (k, v) VALUES (uuid(), ?)")
+            wait_until(lambda: session.execute_async(insert, ["x" * 200_000]) and phases(cluster)[0] == "full", 60, "n1 to be full")
+        with subprocess.Popen([ASTERISM, "node", "decommission", "n1", "--data", cluster.data]) as leaving:
+            try:
+                wait_until(lambda: "run asterism node remove n1" in run(cluster, "status").stdout, 60, "the advice", every=0.5)
+            finally:
+                leaving.kill()
+        must(cluster, "node", "stop", "n1")
+        must(cluster, "node", "remove", "n1")
+        wait_for_ok(cluster)
+        assert requests.get(file_url(cluster, "127.0.0.2", "/before", "OPEN"), timeout=60).content == CONTENT
 
 
 def test_a_full_node_hands_postgresql_over_and_fails_the_health_checks_of_queues(small_disk):

@@ -167,6 +167,13 @@ std::string Health::change_waits_for() const {
   }
   if (!nodes.empty())
     return fmt::format("{}, needed for {}. {}", are_down(nodes), list(scopes), way_out(change, nodes));
+  const auto is_full = [&](NodeId node) {
+    return change.asks(node) && member_.liveness.verdict_of(node).ailment == Ailment::full_disk &&
+           member_.liveness.groups_of(node) == Liveness::Groups::stopped;
+  };
+  if (const auto full = std::ranges::find_if(change.leaves, is_full); full != change.leaves.end() && !change.cancelled)
+    return fmt::format("the disk of {0} is full. Make room, or stop it and run asterism node remove {0}",
+                       cluster_.machine_name(*full));
   if (cluster_.moving() > 0 || change.ready || change.cancelled) return {};
   for (const NodeInfo* node : cluster_.nodes_and_joiners())
     if (change.asks(node->id) && !member_.liveness.up(node->id)) nodes.insert(node->id);
