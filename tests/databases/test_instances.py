@@ -221,6 +221,21 @@ def test_a_backup_holds_all_instances_with_their_settings_and_names(cluster, tmp
     wait_until(lambda: not processes(new.data), 10, "its servers to end")
 
 
+def test_a_restore_ends_the_sessions_of_a_database_that_it_hides(tmp_path):
+    with Cluster(tmp_path / "data", 1, OTHER_PORT_OFFSET) as own:
+        sql(own, "CREATE TABLE t AS SELECT 'saved'")
+        must(own, "backup", tmp_path / "backups")
+        must(own, "db", "instance", "create", "later")
+        must(own, "db", "move", "shop", "later")
+        with connect(own) as session:
+            session.execute("DELETE FROM t")
+            must(own, "restore", tmp_path / "backups", "--service", "databases", "--replace")
+            with pytest.raises(psycopg.OperationalError):
+                session.execute("INSERT INTO t VALUES ('unseen')")
+        assert sql(own, "TABLE t") == "saved"
+        assert places(own, "shop") == {"main": False, "later": True}
+
+
 def test_verify_finds_a_flipped_byte_in_a_standbys_table(cluster):
     sql(cluster, "CREATE TABLE t AS SELECT 'unchanged' AS text", dbname="original")
     # Otherwise the primary's first read logs the whole page, whose replay repairs the standby.

@@ -171,6 +171,33 @@ static Task<Status> drop_later_shards(Groups& groups, proto::Shard restored) {
   }
 }
 
+/// A name that the restore has taken from another instance leaves a hidden database there, whose sessions would go on
+/// writing to it.
+static Task<Status> end_hidden_sessions(Member& member, Groups& groups, Groups::DirectoryView before,
+                                        uint32_t restored) {
+  constexpr Duration end_limit = 5s;
+  CO_TRY(const auto after, co_await groups.fetch_directory(restore_step_limit));
+  std::map<uint32_t, std::set<std::string>> taken;  // by their former instance
+  for (const auto& directory : {before, after})
+    for (const Directory::Entry& database : directory->databases())
+      if (const uint32_t former = place_of(*before, database.name()); former != place_of(*after, database.name()))
+        taken[former].insert(in_quotes(database.name(), '\''));
+  taken.erase(restored);
+  for (const Directory::Entry& instance : before->instances())
+    if (instance.has_shard()) taken.erase(instance.number());
+  for (const auto& [number, names] : taken) {
+    // An instance without a primary has no sessions that write.
+    const Result<Instance> instance = co_await groups.instance(number).fetch(end_limit);
+    if (!instance || instance->primary() == 0) continue;
+    const std::string text = fmt::format(
+        "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity "
+        "WHERE datname IN ({}) AND pid <> pg_backend_pid()",
+        fmt::join(names, ", "));
+    (void)co_await ask_primary(member, groups.instance(number), text, end_limit);
+  }
+  co_return Status();
+}
+
 Task<Status> InstanceBackup::restore(RestoreOrder order, BackupReader& in) {
   CO_TRY(const std::optional<BackupRecord> head, co_await in.next_head());
   if (!head) co_return Status();
@@ -180,10 +207,12 @@ Task<Status> InstanceBackup::restore(RestoreOrder order, BackupReader& in) {
   // A shard belongs to its cut only when it has its data.
   Command unfinished = first;
   if (first.has_shard()) unfinished.mutable_shard()->clear_id();
+  CO_TRY(const auto before, co_await groups_.fetch_directory(restore_step_limit));
   CO_TRY(const uint32_t number, co_await enter_instance(head->item, unfinished));
   if (first.has_shard() && order.replace) CO_TRY_STATUS(co_await drop_later_shards(groups_, first.shard()));
   InstanceGroup& group = groups_.instance(number);
   CO_TRY(Instance instance, co_await begin_restore(group, head->item, order.replace));
+  if (order.replace) CO_TRY_STATUS(co_await end_hidden_sessions(member_, groups_, before, number));
   for (std::optional<Bytes> record = head->value; record;) {
     CO_TRY(Command command, parse_message<Command>(*record));
     CO_TRY(instance, co_await group.propose(instance.epoch(), std::move(command), restore_step_limit));
