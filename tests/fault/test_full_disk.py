@@ -1,6 +1,7 @@
 """A disk fills up: writes are refused or go to other nodes, reads go on, and with room again the nodes go on."""
 
 import json
+import os
 import re
 import shutil
 import subprocess
@@ -9,6 +10,7 @@ import pytest
 import requests
 
 import databases
+import keys
 import queues
 from cluster import ASTERISM, SMALL_DISK_MB, Cluster, command, nodes_agree, wait_until
 from cql import connect, keyspace
@@ -146,6 +148,19 @@ def test_a_full_node_hands_postgresql_over_and_fails_the_health_checks_of_queues
                    (["n2"], ["n3"]), 40, "another primary", every=0.5)
         databases.sql(cluster, "INSERT INTO grown SELECT generate_series(1, 1000)", 1)
         assert (health("alarms"), health("node-is-quorum-critical"), health("local-alarms")) == (503, 503, 200)
+
+
+def test_a_nearly_full_node_passes_the_writes_of_redis_on(small_disk):
+    cluster = Cluster(small_disk.parent / "cluster")
+    with cluster:
+        keys.connect(cluster).set("before", 1)
+    move_n1_to(small_disk, cluster)
+    with cluster:
+        with open(small_disk / "ballast", "wb") as ballast:
+            os.posix_fallocate(ballast.fileno(), 0, shutil.disk_usage(small_disk).free - (4 << 20))
+        wait_until(lambda: "steps aside: its disk is full" in cluster.log(0), 30, "n1 to step aside")
+        assert keys.connect(cluster, 0).set("after", 2)
+        assert keys.connect(cluster, 1).get("after") == b"2"
 
 
 def test_others_lead_for_a_node_whose_disk_is_full(small_disk):

@@ -84,7 +84,10 @@ class KeyGroups {
   const Machine* replica(uint32_t group) const;
   /// A stale read of it. Null where there is none.
   Task<OutcomePtr> read_replica(uint32_t group, const Calls& calls, Stage::Mode mode, Stage::Room room);
-  bool lacks_disk() const { return room_.is_lacking(); }
+  /// False for a node that has stepped aside: a majority with room takes its clients' writes.
+  bool lacks_disk() const {
+    return room_.is_lacking() && !context_.member.liveness.verdict_of(context_.self).steps_aside();
+  }
 
   Discards& discards() { return discards_; }
   const Discards& discards() const { return discards_; }
