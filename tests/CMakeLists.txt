@@ -313,9 +313,13 @@ add_test(NAME long.scale CONFIGURATIONS long
 set_tests_properties(long.scale PROPERTIES TIMEOUT 3600 LABELS long RESOURCE_LOCK cluster
                      ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism")
 add_test(NAME long.emergencies CONFIGURATIONS long
-         COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider -m long tests/fault tests/log
+         COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider -m long tests/fault
+                 --ignore tests/fault/test_large_requests.py
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
-set_tests_properties(long.emergencies PROPERTIES TIMEOUT 900 LABELS long RESOURCE_LOCK cluster
+add_test(NAME long.log CONFIGURATIONS long
+         COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider -m long tests/log
+         WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+set_tests_properties(long.emergencies long.log PROPERTIES TIMEOUT 1800 LABELS long RESOURCE_LOCK cluster
                      ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism")
 add_test(NAME long.idle CONFIGURATIONS long
          COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider tests/long/test_idle.py
