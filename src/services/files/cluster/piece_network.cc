@@ -192,7 +192,7 @@ Task<Result<Bytes>> PieceNetwork::read(uint64_t piece, std::vector<NodeId> nodes
 }
 
 Task<Status> PieceNetwork::fetch(uint64_t piece, Source source) {
-  if (co_await store_.size_of(piece)) co_return Status();
+  if (co_await store_.size_of(piece)) co_return co_await store_.make_durable(piece);
   if (store_.is_busy(piece) || !fetching_.insert(piece).second) co_return being_written(piece);
   struct Fetching {
     std::set<uint64_t>& all;

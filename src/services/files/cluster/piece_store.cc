@@ -120,6 +120,13 @@ Task<Status> PieceStore::finish(uint64_t piece) {
   co_return Status();
 }
 
+Task<Status> PieceStore::make_durable(uint64_t piece) {
+  CO_TRY_STATUS(co_await open(piece));
+  CO_TRY(const auto file, co_await asterism::open(disk_, path_of(piece), OpenMode::append));
+  CO_TRY_STATUS(co_await sync(*file));
+  co_return co_await sync_directory(disk_, folder_of(piece));
+}
+
 Task<void> PieceStore::abandon(uint64_t piece) {
   open_.erase(piece);
   (void)co_await asterism::remove(disk_, path_of(piece));

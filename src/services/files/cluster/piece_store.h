@@ -38,6 +38,8 @@ class PieceStore {
   Task<Status> write(uint64_t piece, uint64_t offset, Buffers bytes);
   /// Completes when the piece is on disk. Errors: not_found, closed where it was given up meanwhile, no_space, io.
   Task<Status> finish(uint64_t piece);
+  /// The same for a piece that looks finished: a process may have died before its sync. Errors: those of size_of().
+  Task<Status> make_durable(uint64_t piece);
   bool writes(uint64_t piece) const { return open_.contains(piece); }
   /// Of a piece that is being written; else 0.
   uint64_t written_bytes(uint64_t piece) const { return writes(piece) ? open_.at(piece)->bytes : 0; }

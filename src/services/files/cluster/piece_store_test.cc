@@ -77,6 +77,23 @@ TEST(PieceStore, ALateWriteLeavesAFinishedPieceAlone) {
   }(rig.disk()));
 }
 
+TEST(PieceStore, APieceThatAKillLeftUnsyncedIsMadeDurable) {
+  TestRig rig;
+  rig.run([](Disk& disk) -> Task<void> {
+    PieceStore store(disk);
+    co_await store_piece(store, 1, some_bytes(50'000), 50'000);
+    const auto synced = must(co_await open(disk, "files/0/1", OpenMode::read));
+    const auto unsynced = must(co_await open(disk, "files/0/2", OpenMode::create));
+    must(co_await append(*unsynced, must(co_await read_at(*synced, 0, synced->size()))));
+    must(co_await store.make_durable(2));
+    EXPECT_FALSE(co_await store.make_durable(3));
+  }(rig.disk()));
+  rig.crash_and_restart(sim::Crash::power);
+  rig.run([](Disk& disk) -> Task<void> {
+    EXPECT_EQ(must(co_await PieceStore(disk).read(2, 0, 50'000)), some_bytes(50'000));
+  }(rig.disk()));
+}
+
 TEST(PieceStore, AFinishedPieceOutlivesALossOfPower) {
   TestRig rig;
   const Bytes content = some_bytes(50'000);
