@@ -123,13 +123,20 @@ class RowComparison {
     return lines;
   }
 
-  /// A write changes a digest for good, so only a real difference is the same in two rounds.
+  /// A write changes a digest for good, so only a real difference is the same in all rounds.
   Task<Status> compare_database() {
+    // A standby may show a commit that the primary has not released yet.
+    constexpr Duration release_time = 1s;
     CO_TRY(const Digests first, co_await ask_all());
-    const std::set<std::string> suspects = unequal(first);
-    if (suspects.empty()) co_return Status();
-    CO_TRY(const Digests second, co_await ask_all());
-    std::ranges::set_intersection(suspects, unequal(second), std::back_inserter(differences));
+    std::set<std::string> suspects = unequal(first);
+    for (const Duration pause : {Duration(0s), release_time}) {
+      if (suspects.empty()) break;
+      co_await sleep_for(pause);
+      CO_TRY(const Digests later, co_await ask_all());
+      const std::set<std::string> found = unequal(later);
+      std::erase_if(suspects, [&](const std::string& line) { return !found.contains(line); });
+    }
+    differences.insert(differences.end(), suspects.begin(), suspects.end());
     co_return Status();
   }
 
