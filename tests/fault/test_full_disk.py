@@ -118,7 +118,11 @@ def test_the_departure_of_a_full_node_names_its_way_out(small_disk):
             keyspace(session, "brim")
             session.execute("CREATE TABLE brim.t (k uuid PRIMARY KEY, v text)")
             insert = session.prepare("INSERT INTO brim.t (k, v) VALUES (uuid(), ?)")
-            wait_until(lambda: session.execute_async(insert, ["x" * 200_000]) and phases(cluster)[0] == "full", 60, "n1 to be full")
+
+            def writes_until_full():
+                session.execute_async(insert, ["x" * 200_000])
+                return phases(cluster)[0] == "full"
+            wait_until(writes_until_full, 60, "n1 to be full")
         with subprocess.Popen([ASTERISM, "node", "decommission", "n1", "--data", cluster.data]) as leaving:
             try:
                 wait_until(lambda: "run asterism node remove n1" in run(cluster, "status").stdout, 60, "the advice", every=0.5)
