@@ -83,10 +83,8 @@ bool choose_purges(Random& random, LoadPlan& load, NodeTuning& tuning, sim::Faul
 }
 
 /// The planted bug needs a group with one replica, which only these have.
-bool choose_definitions(sim::SeededRandom random, const Defects& defects, NodeTuning& tuning) {
-  if (!defects.has(defect::end_unknown_groups) && !random.chance(definitions_share)) return false;
-  tuning.wal_record_bytes = DefinitionLoad::wal_record_bytes;
-  return true;
+bool choose_definitions(sim::SeededRandom random, const Defects& defects) {
+  return defects.has(defect::end_unknown_groups) || random.chance(definitions_share);
 }
 
 /// Nodes that are upgraded begin as the first release, which has tables only, or as one with all services.
@@ -512,8 +510,7 @@ void Run::all() {
   const bool purges = choose_purges(purge_random, plan, shape.tuning, faults);
   has_services_ = shape.founders_level >= services_feature_level;
   // Some of the definitions have one replica.
-  const bool has_definitions =
-      has_services_ && !damage && choose_definitions(simulation_.stream(91), options_.defects, shape.tuning);
+  const bool has_definitions = has_services_ && !damage && choose_definitions(simulation_.stream(91), options_.defects);
   // Batches of the log's workload have 70 to 150 bytes.
   shape.tuning.referenced_bytes_min = simulation_.stream(92).between(1, 250);
   shape.slice_work = choose_slice_work(simulation_.stream(140), options_.defects);
@@ -521,6 +518,9 @@ void Run::all() {
   if constexpr (built::streams)
     if (spreads_views(options_.defects, has_planted_bug())) shape.settings = settings_for_spread_views();
   choose_splits(shape.settings);
+  // Splits and PostgreSQL write entries of 256 KiB.
+  if (has_definitions && !has_splits_ && !shape.has_models)
+    shape.tuning.wal_record_bytes = DefinitionLoad::wal_record_bytes;
   cluster_ = std::make_unique<SimulatedCluster>(simulation_, shape, journal_);
   load_ = std::make_unique<Load>(*cluster_, journal_, verdict_, plan);
   add_workloads(plan, register_plan, has_definitions);
