@@ -95,6 +95,24 @@ def test_the_way_out_of_disks_that_rows_have_filled(cluster):
     assert "writes are refused" in logs(cluster) and "takes writes again" in logs(cluster)
 
 
+def test_the_history_is_freed_with_the_room_at_which_a_refusal_ends(cluster):
+    def is_dropped_with(left_mib):
+        for node in range(3):
+            with open(home(cluster, node) / "filler", "r+b") as file:
+                size = os.fstat(file.fileno()).st_size + shutil.disk_usage(file.name).free - left_mib * MIB
+                file.truncate(size)
+                os.posix_fallocate(file.fileno(), 0, size)
+        return "oldest base backup is dropped" in logs(cluster)
+
+    for _ in range(6):
+        sql(cluster, ROWS)
+    with filled(cluster, range(3), 50):
+        wait_until(lambda: not takes(cluster), 10, "the refusal")
+        sql(cluster, "DROP TABLE events")
+        assert not is_dropped_with(161)
+        wait_until(lambda: is_dropped_with(161), 60, "a shorter history", every=0.1)
+
+
 def test_what_works_while_writes_are_refused(cluster):
     sql(cluster, "CREATE DATABASE other")
     sql(cluster, "CREATE TABLE a (n int); CREATE TABLE b (n int); CREATE INDEX i ON kept (n); INSERT INTO kept VALUES (1);"

@@ -12,12 +12,14 @@ namespace asterism::databases {
 
 /// Each attempt writes the databases into the group again.
 static constexpr Duration retry_delay_least = 10s, retry_delay_most = 10min;
-/// One that has not fitted is tried again as soon as there is more room.
+/// One that has not fitted is tried again as soon as there is more room, or less data.
 static constexpr uint64_t gained_bytes_min = 8 << 20;
 static constexpr Duration retry_look_pause = 1s, room_look_pause = 20ms;
 static constexpr Duration ask_pause = 200ms, ask_limit = 2s;
 /// A standby that is away for less, as in a restart, causes no warning.
 static constexpr Duration unwitnessed_silently = 10s;
+
+static bool is_much_more(uint64_t bytes, uint64_t than) { return bytes >= than + than / 4 + gained_bytes_min; }
 
 Task<Status> BaseKeeper::run() {
   // A former primary may have left one, whose space would otherwise be missing for the next.
@@ -37,7 +39,10 @@ Task<Status> BaseKeeper::run() {
       continue;
     }
     warn(stored.error().message);
-    const auto lacks_room = [&] { return disks_.base_room_bytes() < room_bytes + room_bytes / 4 + gained_bytes_min; };
+    const uint64_t data_bytes = disks_.data_bytes();
+    const auto lacks_room = [&] {
+      return !is_much_more(disks_.base_room_bytes(), room_bytes) && !is_much_more(data_bytes, disks_.data_bytes());
+    };
     const auto waits_on = [&] { return stored.error().code != ErrorCode::no_space || lacks_room(); };
     for (Duration waited = 0s; waited < delay && waits_on(); waited += retry_look_pause)
       co_await sleep_for(retry_look_pause);

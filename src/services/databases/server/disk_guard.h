@@ -26,7 +26,9 @@ class DiskGuard {
   Task<void> pace_reader(size_t answer_bytes);
 
   /// What a base backup may take from now on. Readers that need the reserve go first.
-  uint64_t base_room_bytes() const { return holds_readers() ? 0 : room_for_base(deciding_, is_refusing_); }
+  uint64_t base_room_bytes() const { return holds_readers() ? 0 : room_for_base(deciding_, is_refusing_, is_freeing_); }
+  /// Of all databases, when they were last measured.
+  uint64_t data_bytes() const { return data_bytes_; }
   /// Whether one should be stored in order to free space.
   bool wants_base() const;
   /// Errors: no_space if a base backup is unlikely to fit.

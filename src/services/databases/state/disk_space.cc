@@ -46,8 +46,9 @@ bool refuses_writes(const DiskSpace& deciding, bool has_refused) {
   return deciding.is(has_refused ? Fullness::tight : Fullness::nearly_full);
 }
 
-uint64_t room_for_base(const DiskSpace& deciding, bool is_refusing) {
-  return deciding.room_until(is_refusing ? Fullness::critical : Fullness::tight);
+uint64_t room_for_base(const DiskSpace& deciding, bool is_refusing, bool is_freeing) {
+  if (is_refusing) return deciding.room_until(Fullness::critical);
+  return deciding.room_until(is_freeing ? Fullness::nearly_full : Fullness::tight);
 }
 
 uint64_t expected_base_bytes(const Instance& instance, uint64_t data_bytes) {

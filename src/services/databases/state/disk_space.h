@@ -47,8 +47,9 @@ bool is_small_disk(uint64_t engine_reserve_bytes);
 DiskSpace deciding_disk(DiskSpace own, std::vector<DiskSpace> others, size_t needed);
 bool refuses_writes(const DiskSpace& deciding, bool has_refused);
 
-/// What a base backup may take. It never causes a refusal, and may use half of the reserve to end one.
-uint64_t room_for_base(const DiskSpace& deciding, bool is_refusing);
+/// What a base backup may take. It never causes a refusal, and may use half of the reserve to end one. While space is
+/// being freed, it also has the room at which a refusal has ended.
+uint64_t room_for_base(const DiskSpace& deciding, bool is_refusing, bool is_freeing);
 /// Of databases of this size, if they compress as those of the newest base backup did.
 uint64_t expected_base_bytes(const Instance& instance, uint64_t data_bytes);
 /// Whether a new base backup fits, and would free much more than it takes. False while there is a history to drop.

@@ -48,9 +48,14 @@ TEST(DiskSpace, ALargeDiskIsLookedAtSeldom) {
 }
 
 TEST(DiskSpace, ABaseBackupUsesTheReserveOnlyToEndARefusal) {
-  EXPECT_EQ(room_for_base(disk_with(1, 200), false), 40 * mib);
-  EXPECT_EQ(room_for_base(disk_with(1, 140), false), 0u);
-  EXPECT_EQ(room_for_base(disk_with(1, 140), true), 76 * mib);
+  EXPECT_EQ(room_for_base(disk_with(1, 200), false, false), 40 * mib);
+  EXPECT_EQ(room_for_base(disk_with(1, 140), false, false), 0u);
+  EXPECT_EQ(room_for_base(disk_with(1, 140), true, true), 76 * mib);
+}
+
+TEST(DiskSpace, TheEndOfARefusalLeavesRoomForTheBaseBackupThatFreesSpace) {
+  ASSERT_FALSE(refuses_writes(disk_with(1, 160), true));
+  EXPECT_EQ(room_for_base(disk_with(1, 160), false, true), 32 * mib);
 }
 
 TEST(DiskSpace, ABaseBackupIsStoredIfItFitsAndFreesMuch) {
