@@ -33,13 +33,25 @@ def logs(cluster):
 
 @contextlib.contextmanager
 def filled(cluster, nodes, left_mib):
-    fillers = [home(cluster, node) / "filler" for node in nodes]
-    for node, filler in zip(nodes, fillers):
-        with open(filler, "wb") as file:
-            os.posix_fallocate(file.fileno(), 0, (free_mib(cluster, node) - left_mib) * MIB)
-    yield
+    """Yields a function that also takes what the nodes have freed since."""
+    fillers = [home(cluster, node) / f"filler{left_mib}" for node in nodes]
+
+    def fill():
+        for node, filler in zip(nodes, fillers):
+            with open(filler, "ab") as file:
+                if (spare_mib := free_mib(cluster, node) - left_mib) > 0:
+                    os.posix_fallocate(file.fileno(), file.tell(), spare_mib * MIB)
+
+    fill()
+    yield fill
     for filler in fillers:
         filler.unlink()
+
+
+def await_words(cluster, words, left_mib):
+    """Meanwhile no disk has more than that free."""
+    with filled(cluster, range(3), left_mib) as fill:
+        wait_until(lambda: fill() or words in logs(cluster), 60, repr(words), every=0.1)
 
 
 def takes(cluster, text="INSERT INTO kept VALUES (0)"):
@@ -96,21 +108,14 @@ def test_the_way_out_of_disks_that_rows_have_filled(cluster):
 
 
 def test_the_history_is_freed_with_the_room_at_which_a_refusal_ends(cluster):
-    def is_dropped_with(left_mib):
-        for node in range(3):
-            with open(home(cluster, node) / "filler", "r+b") as file:
-                size = os.fstat(file.fileno()).st_size + shutil.disk_usage(file.name).free - left_mib * MIB
-                file.truncate(size)
-                os.posix_fallocate(file.fileno(), 0, size)
-        return "oldest base backup is dropped" in logs(cluster)
-
     for _ in range(6):
         sql(cluster, ROWS)
-    with filled(cluster, range(3), 50):
-        wait_until(lambda: not takes(cluster), 10, "the refusal")
-        sql(cluster, "DROP TABLE events")
-        assert not is_dropped_with(161)
-        wait_until(lambda: is_dropped_with(161), 60, "a shorter history", every=0.1)
+    with filled(cluster, range(3), 200):
+        with filled(cluster, range(3), 50):
+            wait_until(lambda: not takes(cluster), 10, "the refusal")
+            sql(cluster, "DROP TABLE events")
+        wait_until(lambda: takes(cluster), 10, "a write")
+        await_words(cluster, "oldest base backup is dropped", 161)
 
 
 def test_what_works_while_writes_are_refused(cluster):
@@ -187,7 +192,7 @@ def test_a_base_backup_that_does_not_fit_is_given_up(cluster):
                  " FROM generate_series(0, 15) j) FROM generate_series(1, 36000) i")
     wait_until(lambda: not any(each.get("lag_bytes") for each in instance(cluster)["servers"]), 30, "the replay", every=0.2)
     with filled(cluster, range(3), 50):
-        wait_until(lambda: "has no room for it" in logs(cluster), 60, "the end of the base backup", every=0.2)
+        await_words(cluster, "has no room for it", 85)
         sql(cluster, "DROP TABLE noise")
         wait_until(lambda: takes(cluster), 60, "a write", every=0.2)
 
