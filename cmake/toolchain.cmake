@@ -45,8 +45,8 @@ elseif(CMAKE_BUILD_TYPE STREQUAL "Release")
   endif()
   add_compile_options(-fprofile-use=${profile} -Wno-profile-instr-out-of-date -Wno-profile-instr-unprofiled
                       -Wno-backend-plugin ${profile_names})
-  # A function of which no part ran more than 1,000 times in all loads gets no more than the inlining of small callees.
-  add_compile_options("SHELL:-mllvm -profile-summary-cold-count=1000" "SHELL:-mllvm -enable-pgo-force-function-attrs"
+  # A function of which no part ran more than 4,000 times in all loads gets no more than the inlining of small callees.
+  add_compile_options("SHELL:-mllvm -profile-summary-cold-count=4000" "SHELL:-mllvm -enable-pgo-force-function-attrs"
                       "SHELL:-mllvm -pgo-cold-func-opt=optnone")
 endif()
 
