@@ -156,6 +156,9 @@ def test_with_two_logs_of_three_damaged_only_the_operator_lets_groups_go_on(tmp_
                 damage_log(cluster.data / name / "data")
             if command == "up":
                 cluster.launch()
+            else:
+                # A leader that outlasts their absence rebuilds both, and needs no operator.
+                wait_until(lambda: own_status(cluster.nodes[0])["metadata"]["leader"] != "n1", 20, "n1 to step down")
             for i in range(3):
                 if command == "node start" and i > 0:
                     starting.append(starts.enter_context(begun(cluster, "start", f"n{i + 1}")))
