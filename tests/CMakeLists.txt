@@ -27,6 +27,7 @@ endfunction()
 quick_test("${all_services}" house 120 house tests/house --ignore tests/house/test_tidy.py
            --ignore tests/house/test_reference.py)
 quick_test("${all_services}" house.reference 60 house tests/house/test_reference.py)
+quick_test("${all_services}" released 200 fault tests/released)
 quick_test(tables sim.services 300 sim tests/sim/test_services.py)
 quick_test(tables conformance.statements 60 conformance tests/conformance/test_statements.py
            tests/conformance/test_types.py tests/conformance/test_cluster.py)
@@ -634,7 +635,7 @@ add_test(NAME extra.release CONFIGURATIONS extra
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 set_tests_properties(extra.release PROPERTIES TIMEOUT 1800 LABELS extra RESOURCE_LOCK cluster
                      ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism")
-# It builds the releases b3e2d856, 957a154 and d1cdf82 once, into ~/.cache. ASTERISM_OLD may name that of d1cdf82.
+# It builds the releases e5120cd7, b3e2d856 and 957a154 once, into ~/.cache.
 add_test(NAME extra.upgrade CONFIGURATIONS extra
          COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider tests/machines/test_upgrade.py
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})

@@ -30,9 +30,14 @@ class Service:
 
     pause_s = 0.05
 
-    def __init__(self, cluster):
+    def __init__(self, cluster, is_new=True):
         self.cluster = cluster
-        self.prepare()
+        self.connect()
+        if is_new:
+            self.prepare()
+
+    def connect(self):
+        pass
 
     def prepare(self):
         pass
@@ -42,8 +47,10 @@ class Service:
 
 
 class Tables(Service):
-    def prepare(self):
+    def connect(self):
         self.session = cql.connect(self.cluster).connect()
+
+    def prepare(self):
         cql.keyspace(self.session, "numbers")
         self.session.execute("CREATE TABLE numbers.t (n int PRIMARY KEY)")
 
@@ -57,6 +64,8 @@ class Tables(Service):
 class Log(Service):
     def prepare(self):
         shop.run(self.cluster, "topic", "create", "numbers", "--partitions", 3)
+
+    def connect(self):
         self.producer = confluent_kafka.Producer({"bootstrap.servers": kafka_clients.bootstrap(self.cluster),
                                                   "enable.idempotence": True, "log_level": 0})
 
@@ -87,7 +96,7 @@ class Amqp(Service):
 
 
 class Sqs(Service):
-    def prepare(self):
+    def connect(self):
         self.queues = [aws.Queue(aws.client("sqs", self.cluster, node), "sent", VisibilityTimeout=600) for node in range(3)]
 
     def write(self, node, number):
@@ -220,7 +229,7 @@ class Objects(Applications):
 
 
 class Ethereum(Service):
-    def prepare(self):
+    def connect(self):
         self.sender = ethereum.ask(self.cluster, 0, "eth_accounts", timeout=90)[0]
         self.attempts = 0
 
@@ -238,8 +247,10 @@ class Ethereum(Service):
 
 
 class S3(Service):
-    def prepare(self):
+    def connect(self):
         self.clients = [s3.Endpoint(self.cluster, node).boto() for node in range(3)]
+
+    def prepare(self):
         self.clients[0].create_bucket(Bucket="numbers")
 
     def write(self, node, number):

@@ -1,0 +1,40 @@
+"""The data folders of all releases open whole, with one replica behind the others."""
+
+import glob
+import subprocess
+import time
+
+import pytest
+
+from cluster import Cluster, command, own_status, wait_until
+from releases import FOLDER, NUMBERS, SERVICES
+
+
+def go_back_to(moment, monkeypatch):
+    """Sets the clock of new processes, because records, messages and groups expire some days after the recording."""
+    monkeypatch.setenv("LD_PRELOAD", glob.glob("/usr/lib/*/faketime/libfaketime.so.1")[0])
+    monkeypatch.setenv("FAKETIME", f"{moment - time.time():+.0f}")
+    monkeypatch.setenv("FAKETIME_DONT_FAKE_MONOTONIC", "1")
+    monkeypatch.setenv("NO_FAKE_STAT", "1")
+
+
+@pytest.mark.parametrize("release", SERVICES)
+def test_what_was_acknowledged_is_there_and_all_replicas_agree(tmp_path, monkeypatch, release):
+    def levels():
+        return [own_status(node)["feature_level"] for node in cluster.nodes]
+
+    subprocess.run(["tar", "-xf", FOLDER / f"{release}.tar.xz", "--no-same-owner", "-C", tmp_path], check=True)
+    go_back_to(max(path.stat().st_mtime for path in tmp_path.glob("data/n1/data/*")) + 60, monkeypatch)
+    with Cluster(tmp_path / "data", nodes=None) as cluster:
+        wait_until(lambda: all(level["active"] == level["supported"] for level in levels()), 30, "the newest level")
+        services = [kind(cluster, is_new=False) for kind in SERVICES[release]]
+        for service in services:
+            service.write(2, len(NUMBERS))
+        found = {type(service).__name__: sorted(service.read()) for service in services}
+        assert found == dict.fromkeys(found, [*NUMBERS, len(NUMBERS)])
+        verified = command("verify", "--data", cluster.data, timeout=180)
+        assert verified.returncode == 0, verified.stdout + verified.stderr
+
+
+def test_the_folders_stay_small():
+    assert sum(path.stat().st_size for path in FOLDER.glob("*.tar.xz")) <= 10 << 20
