@@ -97,8 +97,6 @@ Task<void> ClockWatch::ask(NodeId node, Round& round) {
   const Instant asked = clock_.now();
   const Result<Bytes> answered =
       co_await member_.rpc.call(node, rpc_method::clock, {}, asked + clock_answer_limit, RpcPriority::heartbeat);
-  // An earlier version has no vote, or a node that was upgraded first would delete nothing.
-  if (!answered && answered.error().code == ErrorCode::unsupported) --round.machines;
   const Duration took = clock_.now() - asked;
   if (!answered || took > clock_answer_limit || answered->size() < sizeof(uint64_t)) co_return;
   const int64_t read_at_us = (asked + took / 2).ns / 1000;

@@ -25,7 +25,7 @@ class ClockWatch {
  private:
   /// What other machines have answered, as offsets from this machine's monotonic clock.
   struct Round {
-    size_t machines = 1;  // that have a vote, whether or not they have answered
+    size_t machines = 1;  // whether or not they have answered
     std::vector<WallTime> clocks{};
     std::vector<WallTime> agreed{};  // by machines that know such a time
   };

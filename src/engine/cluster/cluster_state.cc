@@ -132,15 +132,14 @@ Result<Bytes> ClusterState::apply(uint64_t index, BytesView command) {
   if (!parsed.ParseFromArray(command.data(), static_cast<int>(command.size())))
     return fail(ErrorCode::invalid_argument, "malformed cluster command");
   TRY_STATUS(check_level());
+  TRY_STATUS(cluster_replay::check_command(*this, parsed));
   switch (parsed.command_case()) {
     case meta::ClusterCommand::kBootstrap:
       return bootstrap(index, parsed);
     case meta::ClusterCommand::kUpdateNode:
       return update_node(from_proto(parsed.update_node()));
     case meta::ClusterCommand::kChangeMembers:
-      TRY_STATUS(check_active(machines_feature_level));
-      [[fallthrough]];
-    case meta::ClusterCommand::kAddNode:
+    case meta::ClusterCommand::kAddNode:  // only stored logs and the last release have these three
     case meta::ClusterCommand::kRemoveNode:
     case meta::ClusterCommand::kRemoveDead:
       TRY_STATUS(change_members(index, read_member_request(parsed)));
@@ -165,14 +164,12 @@ Result<Bytes> ClusterState::apply(uint64_t index, BytesView command) {
       spread_groups();
       return Bytes{};
     case meta::ClusterCommand::kMoveTokens: {
-      TRY_STATUS(check_active(balance_feature_level));
       const auto& move = parsed.move_tokens();
       TRY_STATUS(move_tokens(index, NodeId{move.node()}, {move.now().begin(), move.now().end()},
                              {move.tokens().begin(), move.tokens().end()}));
       return Bytes{};
     }
     case meta::ClusterCommand::kSet:
-      TRY_STATUS(check_active(ClusterSettings::level_of(parsed.set().name())));
       TRY_STATUS(settings_.set(parsed.set().name(), parsed.set().value()));
       return Bytes{};
     case meta::ClusterCommand::kLed:
@@ -198,7 +195,6 @@ Result<Bytes> ClusterState::apply(uint64_t index, BytesView command) {
 }
 
 Status ClusterState::place_groups(const meta::ClusterCommand& command) {
-  TRY_STATUS(check_active(group_load_feature_level));
   TRY_STATUS(check_no_change());
   for (const auto& each : command.place_groups().placements()) {
     GroupPlacement placement{.id = ShardId{each.group()}, .epoch = Epoch{each.epoch()}, .replicas = {}};
@@ -211,7 +207,6 @@ Status ClusterState::place_groups(const meta::ClusterCommand& command) {
 }
 
 Status ClusterState::note_groups(const meta::ClusterCommand& command) {
-  TRY_STATUS(check_active(groups_feature_level));
   const auto& led = command.led();
   for (int i = 0; i < std::min(led.groups_size(), led.terms_size()); ++i)
     groups_.led(ShardId{led.groups(i)}, led.terms(i), NodeId{led.node()});
@@ -243,7 +238,7 @@ Result<Bytes> ClusterState::bootstrap(uint64_t index, const meta::ClusterCommand
     add_node(std::move(node));
   }
   if (!bootstrap.stretched()) return Bytes{};
-  level_ = stretch_feature_level;
+  level_ = cluster_replay::stretched_founding_level;
   TRY_STATUS(begin_stretch(index, Stretch::Phase::whole));
   return Bytes{};
 }
@@ -285,7 +280,7 @@ Bytes ClusterState::snapshot() const {
   for (NodeId node : removed_) out.add_removed(node.value);
   out.set_level(level_);
   for (const auto& [name, value] : settings_.list()) {
-    if (ClusterSettings::level_of(name) > std::max(level_, balance_feature_level)) continue;
+    if (!cluster_replay::lists_setting(name, level_)) continue;
     meta::Setting& setting = *out.add_settings();
     setting.set_name(name);
     setting.set_value(value);
@@ -310,7 +305,7 @@ Status ClusterState::restore(BytesView snapshot) {
   supported_level_ = supported;
   placement_ = std::move(placement);
   defects_ = defects;
-  level_ = std::max(in.level(), first_feature_level);
+  level_ = std::max(in.level(), cluster_replay::initial_level);
   TRY_STATUS(check_level());
   for (const auto& node : in.nodes()) add_node(from_proto(node));
   for (const auto& entry : in.shards()) {
@@ -382,7 +377,7 @@ std::vector<NodeId> ClusterState::nodes_of_machine(NodeId id) const {
 }
 
 bool ClusterState::is_large() const {
-  return level_ >= relay_feature_level && nodes_.size() + (change_ ? change_->comes.size() : 0) > small_cluster_nodes;
+  return nodes_.size() + (change_ ? change_->comes.size() : 0) > small_cluster_nodes;
 }
 
 const std::vector<ShardId>& ClusterState::shards_near(NodeId node) const {
@@ -462,10 +457,7 @@ Bytes ClusterState::bootstrap_command(const std::vector<NodeInfo>& founders, uin
     else
       nodes.push_back(founder);
   }
-  // Versions without machines compute the tokens themselves, and may be among founders of one core.
-  const bool has_cores = std::ranges::any_of(nodes, [](const NodeInfo& node) { return bool(node.place.machine); });
-  const auto tokens =
-      has_cores ? founding_tokens(nodes, tokens_per_node) : std::vector<std::vector<int64_t>>(nodes.size());
+  const auto tokens = founding_tokens(nodes, tokens_per_node);
   for (size_t i = 0; i < nodes.size(); ++i) {
     NodeInfo founder = nodes[i];
     founder.tokens = tokens[i];
@@ -478,22 +470,6 @@ Bytes ClusterState::bootstrap_command(const std::vector<NodeInfo>& founders, uin
 Bytes ClusterState::update_node_command(const NodeInfo& node) {
   meta::ClusterCommand command;
   to_proto(node, *command.mutable_update_node());
-  return command.SerializeAsString();
-}
-
-Bytes ClusterState::add_node_command(const NodeInfo& node, NodeId replaces) {
-  meta::ClusterCommand command;
-  to_proto(node, *command.mutable_add_node()->mutable_node());
-  command.mutable_add_node()->set_replaces(replaces.value);
-  return command.SerializeAsString();
-}
-
-Bytes ClusterState::remove_node_command(NodeId node, bool dead) {
-  meta::ClusterCommand command;
-  if (dead)
-    command.set_remove_dead(node.value);
-  else
-    command.set_remove_node(node.value);
   return command.SerializeAsString();
 }
 

@@ -10,9 +10,9 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/defects.h"
-#include "engine/cluster/feature_level.h"
 #include "engine/cluster/group_map.h"
 #include "engine/cluster/metadata_log.h"
+#include "engine/cluster/replay.h"
 #include "engine/cluster/ring.h"
 #include "engine/cluster/settings.h"
 #include "engine/ports/network.h"
@@ -229,9 +229,8 @@ class ClusterState final : public MetadataSection {
   /// One leaderless shard per range of the ring.
   void create_shards(const std::string& scope);
   void drop_shards(const std::string& scope);
-  /// Gives every shard of a scope the replicas that its strategy wants now: at once below
-  /// filled_replicas_feature_level, and from then on by a move. That does not wait for the `abandoned` nodes, unless a
-  /// shard has no other replica. Not while members change.
+  /// Moves every shard of a scope to the replicas that its strategy wants now. A move does not wait for the `abandoned`
+  /// nodes, unless the shard has no other replica. Not while members change.
   void replace_shards(const std::string& scope, const std::vector<NodeId>& abandoned = {});
 
   /// Groups with the numbers from `first` on, each with so many replicas where there are members for them. `index` is
@@ -259,11 +258,8 @@ class ClusterState final : public MetadataSection {
   static Bytes bootstrap_command(const std::vector<NodeInfo>& founders, uint32_t tokens_per_node,
                                  bool stretched = false);
   static Bytes update_node_command(const NodeInfo& node);
-  /// A new node, with tokens that no node has; or, with the tokens of the node that it replaces, instead of that one.
-  static Bytes add_node_command(const NodeInfo& node, NodeId replaces = {});
-  /// `dead`: its shards come from the replicas that stay, and it is not asked whether it is ready.
-  static Bytes remove_node_command(NodeId node, bool dead = false);
-  /// From machines_feature_level on. A machine's first node leaves only with its others.
+  /// A joiner brings tokens that no node has, or takes those of the node that it replaces. A machine's first node
+  /// leaves only with its others.
   static Bytes change_members_command(const MemberRequest& request);
   /// A member gets these tokens instead of those that it has `now`. Refused where it has others meanwhile.
   static Bytes move_tokens_command(NodeId node, const std::vector<int64_t>& now, const std::vector<int64_t>& tokens);
@@ -336,7 +332,7 @@ class ClusterState final : public MetadataSection {
   void finish_if_done();
   void merge_shards();
   void spread_groups();
-  FeatureLevel placement_level() const;
+  MemberRules rules() const;
   void add_node(NodeInfo node);
   void add_shard(const std::string& scope, TokenRange range, std::vector<NodeId> replicas);
   void insert_shard(Shard shard);
@@ -351,7 +347,7 @@ class ClusterState final : public MetadataSection {
   std::optional<MemberChange> change_;
   std::set<NodeId> removed_;
   ClusterSettings settings_;
-  FeatureLevel level_ = first_feature_level, supported_level_ = newest_feature_level;
+  FeatureLevel level_ = cluster_replay::initial_level, supported_level_ = newest_feature_level;
   uint64_t members_version_ = 0;
   /// What is costly to find among the shards. Cleared when they are placed anew.
   struct Derived {

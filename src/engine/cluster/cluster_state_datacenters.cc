@@ -73,7 +73,6 @@ Status ClusterState::take_side_out(uint64_t index, const StretchStep& step) {
 
 Status ClusterState::take_stretch_step(uint64_t index, const StretchStep& step) {
   using enum Stretch::Phase;
-  TRY_STATUS(check_active(stretch_feature_level));
   Stretch next = stretch();
   if (step.since != next.since) return fail(ErrorCode::already_exists, "the datacenters' state has changed meanwhile");
   if (step.phase == off) return next.is_on() ? end_stretch() : Status();
@@ -97,7 +96,6 @@ Status ClusterState::take_stretch_step(uint64_t index, const StretchStep& step) 
 }
 
 Status ClusterState::set_home(const std::string& key, Home home) {
-  TRY_STATUS(check_active(stretch_feature_level));
   TRY_STATUS(check_may_reassign());
   if (!home.datacenter.empty() && ring_.machines_in(home.datacenter) == 0)
     return fail(ErrorCode::invalid_argument, "no machine with data stands in {}", home.datacenter);
@@ -129,7 +127,7 @@ void ClusterState::drop_witness() {
 }
 
 Status ClusterState::change_witness(uint64_t index, MemberRequest request) {
-  TRY_STATUS(check_active(stretch_feature_level));
+  TRY_STATUS(cluster_replay::check_witness(*this));
   if (request.comes.size() + request.leaves.size() != 1)
     return fail(ErrorCode::invalid_argument, "a witness is one node, and comes or leaves alone");
   if (request.comes.empty()) {

@@ -41,8 +41,6 @@ Task<void> Founding::ask(NodeId node, std::map<NodeId, std::string>& silent, boo
   while (true) {
     const auto answer = co_await rpc_.call(node, rpc_method::took_part, request, executor_.now() + founder_answer_limit,
                                            RpcPriority::control);
-    // An earlier version cannot tell. Recovering is safe in any case.
-    took_part |= !answer && answer.error().code == ErrorCode::unsupported;
     if (answer) {
       ByteReader in(*answer);
       took_part |= in.u8() != 0;

@@ -17,7 +17,7 @@ constexpr uint64_t first_attempt_entries_most = 1000;
 
 // Requests: the group as varint, then the command or question. Answers: u8 0 and the outcome, or the error's code plus
 // one and its message: errors of RPC itself say that no peer answered.
-// group_propose_since has two varints before that request: a committed index, and how far the log may have grown
+// group_propose has two varints before that request: a committed index, and how far the log may have grown
 // beyond it. Its answer begins with the commit index, and ends there where the log has grown further.
 
 Bytes encode_request(ShardId group, BytesView payload) {
@@ -58,8 +58,6 @@ GroupClient::GroupClient(Executor& executor, Random& random, Rpc& rpc, const Clu
       host_(host),
       defects_(defects) {
   rpc.handle(rpc_method::group_propose, [this](RpcRequest request) { return serve_propose(std::move(request)); });
-  rpc.handle(rpc_method::group_propose_since,
-             [this](RpcRequest request) { return serve_propose_since(std::move(request)); });
   rpc.handle(rpc_method::group_ask, [this](RpcRequest request) { return serve_ask(std::move(request)); });
 }
 
@@ -120,11 +118,7 @@ Task<Result<Bytes>> GroupClient::send_command(NodeId leader, Command& command, I
   out.varint(command.since.value);
   out.varint(repeated || command.refused ? group::StoredMachine::outcomes_kept - 1 : first_attempt_entries_most);
   out.raw(command.payload);
-  auto answer = co_await call(command.group, leader, rpc_method::group_propose_since, std::move(request), deadline);
-  if (!answer && answer.error().code == ErrorCode::unsupported) {  // an earlier version leads
-    answer = co_await call(command.group, leader, rpc_method::group_propose, command.payload, deadline);
-    if (answer) co_return answer;
-  }
+  auto answer = co_await call(command.group, leader, rpc_method::group_propose, std::move(request), deadline);
   if (!answer) {
     command.may_be_taken |= may_have_happened(answer.error());
     co_return answer;
@@ -159,7 +153,7 @@ Task<Result<Bytes>> GroupClient::ask(ShardId group, Bytes question, Instant dead
   co_return decode_answer(std::move(answer));
 }
 
-Task<Result<Bytes>> GroupClient::serve_propose_since(RpcRequest request) {
+Task<Result<Bytes>> GroupClient::serve_propose(RpcRequest request) {
   ByteReader in(request.payload);
   const group::LogIndex since{in.varint()};
   const uint64_t entries_most = in.varint();
@@ -177,15 +171,6 @@ Task<Result<Bytes>> GroupClient::serve_propose_since(RpcRequest request) {
   out.varint(committed.index.value);
   out.raw(encode_answer(committed.outcome));
   co_return answer;
-}
-
-Task<Result<Bytes>> GroupClient::serve_propose(RpcRequest request) {
-  ByteReader in(request.payload);
-  const ShardId group{in.varint()};
-  while (host_.must_wait(group, request.payload.size()) && executor_.now() < request.deadline)
-    co_await sleep_for(try_again_after);
-  CO_TRY(auto committed, co_await host_.propose(group, Bytes(in.rest())));
-  co_return encode_answer(committed.outcome);
 }
 
 Task<Result<Bytes>> GroupClient::serve_ask(RpcRequest request) {

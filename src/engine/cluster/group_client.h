@@ -64,7 +64,6 @@ class GroupClient {
   NodeId choose_node(const GroupInfo& group, size_t attempt) const;
   Task<Result<Bytes>> call(ShardId group, NodeId node, RpcMethod method, Bytes request, Instant deadline);
   Task<Result<Bytes>> send_command(NodeId leader, Command& command, Instant deadline);
-  Task<Result<Bytes>> serve_propose_since(RpcRequest request);
   Task<Result<Bytes>> serve_propose(RpcRequest request);
   Task<Result<Bytes>> serve_ask(RpcRequest request);
 

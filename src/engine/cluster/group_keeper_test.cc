@@ -1,6 +1,8 @@
 // Groups that are created, and that move while members change, on simulated machines.
 #include <gtest/gtest.h>
 
+#include "engine/cluster/defects.h"
+#include "engine/cluster/test_commands.h"
 #include "engine/cluster/test_member.h"
 #include "engine/cluster/tokens.h"
 
@@ -10,8 +12,13 @@ namespace group_keeper_test {
 constexpr size_t founders = 3, newcomer = 3;
 constexpr uint32_t groups = 4;
 constexpr NodeId newcomer_id{4};
-/// Later on, a node has no vote while its join can be cancelled.
-constexpr FeatureLevel early_votes_level = late_votes_feature_level - 1;
+
+/// A newcomer votes while its change can be cancelled, as a node does that replaces another one.
+MemberSetup with_early_votes() {
+  MemberSetup setup;
+  setup.defects.plant(defect::vote_before_membership);
+  return setup;
+}
 
 /// Holds the latest command.
 struct Note final : group::StoredMachine {
@@ -30,9 +37,7 @@ struct Note final : group::StoredMachine {
 struct Node final : TestMember, MetadataSection {
   std::map<ShardId, std::unique_ptr<Note>> notes;
 
-  explicit Node(sim::Machine& m) : TestMember(m, {.count = founders}, {{.supported_level = early_votes_level}}) {
-    boot(run());
-  }
+  explicit Node(sim::Machine& m) : TestMember(m, {.count = founders}, with_early_votes()) { boot(run()); }
   ~Node() override { halt(); }
   Task<Status> run() {
     CO_TRY_STATUS(co_await open());
@@ -65,7 +70,7 @@ class Keepers : public testing::Test {
     for (size_t i = 0; i <= newcomer; ++i)
       simulation.add_machine({}).set_process([](sim::Machine& m) { return std::make_unique<Node>(m); });
     for (size_t i = 0; i < founders; ++i) simulation.machine(i).start();
-    EXPECT_TRUE(simulation.run_until([&] { return node(0).cluster.level() == early_votes_level; }, 60s));
+    EXPECT_TRUE(simulation.run_until([&] { return node(0).cluster.level() == newest_feature_level; }, 60s));
   }
   Node& node(size_t i) { return static_cast<Node&>(*simulation.machine(i).process()); }
   Instant soon() { return simulation.machine(0).executor().now() + 30s; }
@@ -126,7 +131,7 @@ TEST_P(CancelledJoin, LosesNothingOfAGroupWhoseVoterTheNewcomerAlreadyIs) {
   NodeInfo added = node(0).info(newcomer);
   added.host_id = Bytes(16, 'n');
   added.tokens = joining_tokens(node(0).cluster.ring(), added.place, 16, {3});
-  ASSERT_TRUE(change(ClusterState::add_node_command(added)));
+  ASSERT_TRUE(change(add_node_command(added)));
   simulation.machine(newcomer).start();
   ShardId caught;
   ASSERT_TRUE(simulation.run_until([&] { return static_cast<bool>(caught = half_moved()); }, 60s));

@@ -52,8 +52,6 @@ void answer_load_surveys(Member& member) {
 
 Task<LoadSurvey> survey_loads(Member& member, Instant deadline) {
   LoadSurvey survey;
-  if (member.cluster.level() < group_load_feature_level)
-    co_return LoadSurvey{.is_complete = false, .loads = {}, .activities = {}};
   TaskGroup asking(member.ports.executor);
   for (const auto& [id, node] : member.cluster.nodes()) asking.spawn(ask_loads(member, id, deadline, survey));
   co_await asking.join();

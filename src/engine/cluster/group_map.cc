@@ -41,7 +41,7 @@ std::vector<NodeId> crowded_replicas(NodeId newcomer, std::vector<NodeId> replic
 }
 
 /// From the member that holds most, as long as the newcomer holds less than its share.
-void give_share(NodeId newcomer, const GroupMap::Members& places, const GroupMap& map, FeatureLevel level,
+void give_share(NodeId newcomer, const GroupMap::Members& places, const GroupMap& map, MemberRules rules,
                 ReplicaPlacer& placer, std::map<ShardId, std::vector<NodeId>>& wanted) {
   const std::map<ShardId, GroupInfo>& groups = map.all();
   const size_t members = places.size();
@@ -60,8 +60,8 @@ void give_share(NodeId newcomer, const GroupMap::Members& places, const GroupMap
     if (placer.held(newcomer) >= total / members) break;
     if (contains(nodes, newcomer) || nodes.empty() || groups.at(id).assigned) continue;
     Share& scope = scopes[groups.at(id).scope];
-    if (level >= late_votes_feature_level && scope.newcomers * members >= scope.replicas) continue;
-    const bool needs_reason = level >= heavy_groups_feature_level && is_heavy(groups.at(id));
+    if (rules.has_late_votes && scope.newcomers * members >= scope.replicas) continue;
+    const bool needs_reason = rules.spares_heavy_groups && is_heavy(groups.at(id));
     std::vector<NodeId> givers = needs_reason ? crowded_replicas(newcomer, nodes, groups, wanted) : nodes;
     if (!map.quota_of(groups.at(id)).empty()) givers = nodes_in(places.at(newcomer).datacenter, givers, places);
     const NodeId busiest = placer.busiest_for(newcomer, nodes, givers);
@@ -95,9 +95,9 @@ std::map<NodeId, size_t> GroupMap::load(const Members& members) const {
   return load;
 }
 
-void GroupMap::create(std::vector<GroupInfo> groups, const Members& members, FeatureLevel level,
+void GroupMap::create(std::vector<GroupInfo> groups, const Members& members, MemberRules rules,
                       const std::vector<NodeId>& down) {
-  ReplicaPlacer placer(members, load(members), level);
+  ReplicaPlacer placer(members, load(members), rules);
   std::map<NodeId, size_t> led;
   for (const auto& [id, other] : groups_)
     if (!other.wanted().empty()) ++led[other.wanted().front()];
@@ -124,9 +124,9 @@ void GroupMap::drop(const std::string& scope) {
                 [&](const auto& entry) { return entry.first == scope || entry.first.starts_with(scope + "#"); });
 }
 
-void GroupMap::aim(const Members& members, const std::vector<NodeId>& newcomers, FeatureLevel level, Moves moves) {
+void GroupMap::aim(const Members& members, const std::vector<NodeId>& newcomers, MemberRules rules, Moves moves) {
   if (groups_.empty()) return;
-  ReplicaPlacer placer(members, load(members), level);
+  ReplicaPlacer placer(members, load(members), rules);
   std::map<ShardId, std::vector<NodeId>> wanted;
   for (auto& [id, group] : groups_) {
     const bool was_reassigning = std::exchange(group.reassigning, false);
@@ -141,8 +141,8 @@ void GroupMap::aim(const Members& members, const std::vector<NodeId>& newcomers,
     if (!group.assigned) placer.spread(nodes);
   }
   for (const NodeId newcomer : newcomers)
-    if (members.contains(newcomer)) give_share(newcomer, members, *this, level, placer, wanted);
-  if (level >= even_leaders_feature_level) even_out_leaders(*this, members, wanted);
+    if (members.contains(newcomer)) give_share(newcomer, members, *this, rules, placer, wanted);
+  if (rules.evens_out_leaders) even_out_leaders(*this, members, wanted);
   for (auto& [id, group] : groups_) {
     const bool stays = same_set(wanted[id], group.replicas);
     const std::vector<NodeId> target = stays ? std::vector<NodeId>() : std::move(wanted[id]);
@@ -155,7 +155,7 @@ void GroupMap::aim(const Members& members, const std::vector<NodeId>& newcomers,
 }
 
 void GroupMap::spread(const Members& members) {
-  ReplicaPlacer placer(members, load(members), spread_feature_level);
+  ReplicaPlacer placer(members, load(members));
   for (auto& [id, group] : groups_) {
     if (group.moving() || group.assigned || !quota_of(group).empty()) continue;
     std::vector<NodeId> wanted = group.replicas;
@@ -184,7 +184,7 @@ void GroupMap::reassign(ShardId id, std::vector<NodeId> replicas) {
 }
 
 void GroupMap::raise_copies(const std::set<std::string>& scopes, uint32_t copies, const Members& members) {
-  ReplicaPlacer placer(members, load(members), newest_feature_level);
+  ReplicaPlacer placer(members, load(members));
   for (auto& [id, group] : groups_) {
     if (!scopes.contains(group.scope) || group.copies >= copies) continue;
     group.copies = copies;

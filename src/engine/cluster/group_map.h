@@ -10,7 +10,7 @@
 
 #include "engine/base/id.h"
 #include "engine/base/result.h"
-#include "engine/cluster/feature_level.h"
+#include "engine/cluster/replay.h"
 #include "engine/cluster/spread.h"
 #include "engine/cluster/stretch.h"
 
@@ -62,19 +62,17 @@ class GroupMap {
   /// Without those that are copied.
   size_t moving() const;
 
-  // `level` is the cluster's: a replayed log must give the places that it gave at first.
-
   /// Places each group on distinct machines, and in distinct datacenters and racks as far as there are enough, on the
   /// members with the fewest. Members that are `down` get only a minority of a group's replicas, as far as there are
   /// others. Groups that are `assigned` keep the replicas that they come with.
-  void create(std::vector<GroupInfo> groups, const Members& members, FeatureLevel level = newest_feature_level,
+  void create(std::vector<GroupInfo> groups, const Members& members, MemberRules rules = {},
               const std::vector<NodeId>& down = {});
   void drop(const std::string& scope);
   /// Whether the moves that are under way are planned anew, or go on as far as they can.
   enum class Moves : uint8_t { replanned, kept };
   /// Has groups move so that they lie on these members alone. Each newcomer gets its share of them. The groups that
   /// move even out the leaders. Cancels all reassignments.
-  void aim(const Members& members, const std::vector<NodeId>& newcomers, FeatureLevel level = newest_feature_level,
+  void aim(const Members& members, const std::vector<NodeId>& newcomers, MemberRules rules = {},
            Moves moves = Moves::replanned);
   /// Has the groups move that stand still and can be spread better.
   void spread(const Members& members);

@@ -52,7 +52,7 @@ static void aim_at(GroupInfo& group, std::vector<NodeId> nodes) {
 }
 
 void GroupMap::replan(const Members& members, const std::vector<NodeId>& down) {
-  ReplicaPlacer placer(members, load(members), newest_feature_level);
+  ReplicaPlacer placer(members, load(members));
   LeaderPlacer leaders(*this, members);
   for (const auto& [id, group] : groups_)
     if (!group.wanted().empty()) leaders.add(group.scope, group.wanted().front());

@@ -25,7 +25,7 @@ void create(GroupMap& map, uint64_t groups, const GroupMap::Members& nodes, uint
     group.scope = "topic/a";
     group.copies = copies;
   }
-  map.create(std::move(made), nodes, newest_feature_level, down);
+  map.create(std::move(made), nodes, {}, down);
 }
 
 std::map<NodeId, size_t> count(const GroupMap& map, bool first = false) {
@@ -48,7 +48,7 @@ void move_all(GroupMap& map) {
 const HeavyGroups two_heavy_groups("heavy/", 2);
 
 TEST(GroupMap, ANewcomerTakesAHeavyGroupOnlyFromANodeWithTwoMore) {
-  const auto moved_heavy = [](uint32_t heavy, FeatureLevel level) {
+  const auto moved_heavy = [](uint32_t heavy, MemberRules rules) {
     std::vector<GroupInfo> groups(8);
     for (uint32_t i = 0; i < groups.size(); ++i) {
       groups[i].id = ShardId{i + 1};
@@ -58,13 +58,13 @@ TEST(GroupMap, ANewcomerTakesAHeavyGroupOnlyFromANodeWithTwoMore) {
     }
     GroupMap map;
     map.create(std::move(groups), members({1, 2, 3}));
-    map.aim(members({1, 2, 3, 4}), {NodeId{4}}, level);
+    map.aim(members({1, 2, 3, 4}), {NodeId{4}}, rules);
     EXPECT_EQ(count(map).at(NodeId{4}), 6u);
     return std::ranges::count_if(map.all(), [](const auto& it) { return is_heavy(it.second) && it.second.moving(); });
   };
-  EXPECT_EQ(moved_heavy(1, heavy_groups_feature_level), 0);
-  EXPECT_EQ(moved_heavy(2, heavy_groups_feature_level), 1);
-  EXPECT_EQ(moved_heavy(1, heavy_groups_feature_level - 1), 1);
+  EXPECT_EQ(moved_heavy(1, {}), 0);
+  EXPECT_EQ(moved_heavy(2, {}), 1);
+  EXPECT_EQ(moved_heavy(1, {.spares_heavy_groups = false}), 1);
 }
 
 TEST(GroupMap, RaisedCopiesAreAddedNowOrAsMachinesJoin) {
@@ -207,14 +207,14 @@ TEST(GroupMap, GroupsStaySpreadOverDatacentersWhileMembersComeAndGo) {
   }
 }
 
-TEST(GroupMap, GroupsOfALowerLevelAreSpreadAfterwards) {
+TEST(GroupMap, GroupsThatWerePlacedByRacksAloneAreSpreadAfterwards) {
   GroupMap::Members nodes;
   for (uint32_t id = 1; id <= 6; ++id)
     nodes[NodeId{id}] = {fmt::format("dc{}", (id + 1) / 2), fmt::format("rack{}", id)};
   std::vector<GroupInfo> made(1);
   made[0].copies = 3;
   GroupMap map;
-  map.create(std::move(made), nodes, spread_feature_level - 1);
+  map.create(std::move(made), nodes, {.spreads_groups = false});
   EXPECT_EQ(map.all().begin()->second.replicas, (std::vector{NodeId{1}, NodeId{2}, NodeId{3}}));
   map.spread(nodes);
   move_all(map);

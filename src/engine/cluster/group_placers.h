@@ -14,11 +14,8 @@ namespace asterism {
 /// Chooses members for replicas, and counts what each holds.
 class ReplicaPlacer {
  public:
-  ReplicaPlacer(const GroupMap::Members& members, std::map<NodeId, size_t> held, FeatureLevel level)
-      : members_(members),
-        held_(std::move(held)),
-        machines_(count_machines(members)),
-        spreads_(level >= spread_feature_level) {
+  ReplicaPlacer(const GroupMap::Members& members, std::map<NodeId, size_t> held, MemberRules rules = {})
+      : members_(members), held_(std::move(held)), machines_(count_machines(members)), spreads_(rules.spreads_groups) {
     std::map<std::pair<std::string_view, std::string_view>, NodeId> racks;
     for (const auto& [node, place] : members) {
       candidates_.push_back(node);
@@ -130,7 +127,7 @@ class ReplicaPlacer {
     return [this](NodeId node) { return held(node); };
   }
 
-  /// The rule below spread_feature_level, to which a datacenter is no more than its racks.
+  /// The rule without MemberRules::spreads_groups, to which a datacenter is no more than its racks.
   NodeId in_new_rack(const std::vector<NodeId>& replicas) const {
     NodeId best;
     std::tuple<bool, size_t> best_rank{};

@@ -8,6 +8,7 @@
 #include "engine/cluster/node_sets.h"
 #include "engine/cluster/rpc_methods.h"
 #include "engine/cluster/rumours.h"
+#include "engine/cluster/test_commands.h"
 #include "engine/cluster/test_member.h"
 #include "engine/runtime/sim/empty_folder.h"
 #include "engine/runtime/sim/sim_disk.h"
@@ -263,7 +264,7 @@ TEST_F(LargeCluster, NodesThatAreFarBehindOrHaveLostTheirDisksGetASnapshot) {
 TEST_F(LargeCluster, AnotherNodeVotesWhenAVoterIsRemoved) {
   simulation.machine(1).crash(sim::Crash::power);
   simulation.run_for(3s);
-  const Bytes removal = ClusterState::remove_node_command(NodeId{2}, true);
+  const Bytes removal = remove_node_command(NodeId{2}, true);
   ASSERT_TRUE(finish(node(50), node(50).metadata.propose("cluster", removal, node(50).ports.executor.now() + 5s)));
   const auto has_new_voters = [](Node& each) {
     const raft::Configuration& now = each.host.raft(metadata_shard).configuration();

@@ -36,17 +36,17 @@ Liveness::Liveness(NodeId self, Executor& executor, Rpc& rpc, Log log, Defects d
 
 Liveness::~Liveness() { rpc_.on_sign({}); }
 
-// A ping is the caller's feature level (varint) and its condition (u8), as far as its version knew of them. The answer
-// is empty but for those that are no members any more. A condition is Groups in two bits, and above them the verdict.
+// A ping is the caller's feature level (varint) and its condition (u8). The answer is empty but for those that are no
+// members any more. A condition is Groups in two bits, and above them the verdict.
 
 Result<Bytes> Liveness::answer_ping(const RpcRequest& request) {
   ByteReader in(request.payload);
   Peer& peer = peers_[request.from];
   peer.has_called = true;
   pinged_at_ = executor_.now();
-  const uint64_t level = request.payload.empty() ? first_feature_level : in.varint();
+  const uint64_t level = in.varint();
   if (!in.failed()) peer.level = static_cast<FeatureLevel>(std::min<uint64_t>(level, UINT32_MAX));
-  note_condition(request.from, in.at_end() ? 0 : in.u8());
+  note_condition(request.from, in.u8());
   return is_gone_ && is_gone_(request.from) ? Bytes("gone") : Bytes();
 }
 

@@ -52,7 +52,7 @@ class Liveness {
   /// Starts to watch a node; again: nothing happens.
   void watch(NodeId node);
   void forget(NodeId node);
-  /// Whether only neighbours are pinged from now on. Every watched node must support relay_feature_level then.
+  /// Whether only neighbours are pinged from now on.
   void use_gossip(bool gossips);
   /// This node passes on no rumour of another one. Otherwise two datacenters that are cut off from one another would
   /// hear through their witness that all is well.
@@ -117,7 +117,7 @@ class Liveness {
   std::unique_ptr<Gossip> gossip_;
   std::map<NodeId, std::unique_ptr<Pinged>> pinged_;
   Instant pinged_at_ = executor_.now();  // by any node
-  FeatureLevel own_level_ = first_feature_level;
+  FeatureLevel own_level_ = newest_feature_level;
   bool relays_ = true;
   NodeVerdict own_verdict_;
   std::map<NodeId, NodeVerdict> unwell_;

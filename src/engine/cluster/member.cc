@@ -10,6 +10,7 @@
 #include "engine/cluster/rpc_methods.h"
 #include "engine/cluster/verdict_watch.h"
 #include "engine/cluster/voters.h"
+#include "engine/runtime/timeout.h"
 #include "engine/storage/marks.h"
 
 namespace asterism {
@@ -33,7 +34,7 @@ MemberSetup completed(MemberSetup options) {
 
 /// Whether the next feature level is about to become active: all nodes are up, and none has told of a lower one.
 bool level_rises(const Member& member) {
-  const FeatureLevel next = member.cluster.level() + 1;
+  const FeatureLevel next = level_after(member.cluster.level());
   return next <= member.options.supported_level && member.all_up() &&
          std::ranges::all_of(member.cluster.nodes(), [&](const auto& entry) {
            return member.liveness.level_of(entry.first).value_or(next) >= next;
@@ -97,7 +98,6 @@ Member::Member(MemberPorts its_ports, MemberSetup setup)
     host.receive(request.from, std::move(request.payload));
     co_return Bytes{};
   });
-  host.allow_references([this] { return cluster.level() >= references_feature_level; });
   host.forward_among([this](NodeId a, NodeId b) { return are_far_neighbours(cluster, options.self, a, b); });
   cluster.plant(options.defects);
   cluster.set_supported_level(options.supported_level);
@@ -339,8 +339,10 @@ Task<Status> Member::join(std::function<Status()> may_wait) {
   CO_TRY_STATUS(check_membership());
   const Status current = co_await metadata.barrier(ports.executor.now() + metadata_patience);
   CO_TRY_STATUS(check_metadata());
-  if (!current) options.log.warning("no leader of the metadata log answers; going on with what was known");
   follow_metadata();
+  tasks_.spawn(raise_level());
+  CO_TRY_STATUS(co_await wait_for_floor(may_wait));
+  if (!current) options.log.warning("no leader of the metadata log answers; going on with what was known");
   keeper.start();
   group_repair_->start();
   verdict_watch_->start();
@@ -349,8 +351,7 @@ Task<Status> Member::join(std::function<Status()> may_wait) {
   for (const Instant until = ports.executor.now() + peers_patience; !knows_peers() && ports.executor.now() < until;)
     co_await sleep_for(member_poll);
   tasks_.spawn(announce_address());
-  tasks_.spawn(raise_level());
-  // A new cluster that loses a node in its first moments would stay at the first level until that node is back.
+  // A new cluster that loses a node in its first moments would stay at the floor until that node is back.
   for (const Instant until = ports.executor.now() + level_patience; level_rises(*this) && ports.executor.now() < until;)
     co_await sleep_for(member_poll);
   // Its own log may end before the entry that removed it: then only its peers have told it by now.
@@ -361,8 +362,6 @@ Task<Status> Member::join(std::function<Status()> may_wait) {
 Task<void> Member::announce_address() {
   const NodeInfo& own = *seed(options.self);
   while (true) {
-    // Older versions would forget advertised addresses.
-    if (!own.advertised.empty()) (void)co_await wait_for_level(groups_feature_level);
     const NodeInfo* known = cluster.node(own.id);
     if (known == nullptr || (own.host == known->host && own.rpc_port == known->rpc_port &&
                              own.endpoints == known->endpoints && own.advertised == known->advertised))
@@ -373,11 +372,34 @@ Task<void> Member::announce_address() {
   }
 }
 
-/// The leader of the metadata log raises the level when all nodes are up and support the next one.
+/// Below the floor only Raft runs, which settles the tail of the metadata log and raises the level.
+Task<Status> Member::wait_for_floor(const std::function<Status()>& may_wait) {
+  Instant tell_at = ports.executor.now() + tell_of_wait;
+  while (is_below_floor(cluster.level())) {
+    CO_TRY_STATUS(check_metadata());
+    CO_TRY_STATUS(check_membership());
+    if (may_wait) CO_TRY_STATUS(may_wait());
+    if (ports.executor.now() >= tell_at) {
+      options.log.warning(
+          "waits for the upgrade from feature level {}: a majority of the metadata's voters must run this release, and "
+          "no node.toml may set most_feature_level below {}",
+          cluster.level(), floor_feature_level);
+      tell_at = tell_at + tell_of_wait_again;
+    }
+    (void)co_await with_timeout(member_poll, woken(news));
+  }
+  co_return Status();
+}
+
+/// The leader of the metadata log raises the level when all nodes are up and support the next one. The step to the
+/// floor does not wait for nodes that are down: the handshake keeps them out until they are upgraded.
 Task<void> Member::raise_level() {
   while (cluster.level() < options.supported_level) {
-    const FeatureLevel next = cluster.level() + 1;
-    const auto supports = [&](const NodeInfo* node) { return liveness.level_of(node->id).value_or(0) >= next; };
+    const FeatureLevel next = level_after(cluster.level());
+    const FeatureLevel of_silent_nodes = is_below_floor(cluster.level()) ? next : 0;
+    const auto supports = [&](const NodeInfo* node) {
+      return liveness.level_of(node->id).value_or(of_silent_nodes) >= next;
+    };
     if (host.is_leader(metadata_shard) && std::ranges::all_of(cluster.all_nodes(), supports)) {
       const auto raised = co_await metadata.propose(ClusterState::section_name, ClusterState::raise_level_command(next),
                                                     ports.executor.now() + own_proposal_limit);
@@ -394,7 +416,7 @@ Task<Status> Member::wait_for_level(FeatureLevel level, std::optional<Instant> d
   Instant until = ports.executor.now() + level_patience;
   if (deadline) until = std::min(until, *deadline);
   while (cluster.level() < level && ports.executor.now() < until) co_await sleep_for(member_poll);
-  // A node with a new disk knows no level yet. Its client must retry, and not take the feature for absent.
+  // The level may have risen while this node was away. Its client must retry, and not take the feature for absent.
   if (cluster.level() < level && !metadata.knows_past())
     co_return fail(ErrorCode::unavailable, "this node does not have the cluster's current metadata yet");
   co_return cluster.check_active(level);
@@ -434,8 +456,6 @@ NodeId Member::live_leader(const GroupInfo& group) const {
 
 std::vector<NodeId> Member::down_for_placement() const {
   std::vector<NodeId> down;
-  // Older nodes would ignore the list, and place the group elsewhere.
-  if (cluster.level() < spread_feature_level) return down;
   // A member that has just started takes all others for down.
   if (liveness.awaits_first_ping()) return down;
   for (const auto& [id, node] : cluster.nodes())

@@ -87,9 +87,9 @@ class Member {
   bool has_empty_log() const;
   /// See Founding::is_new. Never for a member that was added: it cannot tell, and recovers like one that lost its disk.
   Task<bool> is_new_founder(Duration least);
-  /// Waits until the metadata names this member; then runs its groups, announces its endpoints and raises the feature
-  /// level. An error of `may_wait` ends the wait. Errors: not_found (it has left), invalid_argument (it is no member,
-  /// or in another rack), unsupported (the cluster's feature level).
+  /// Waits until the metadata names this member, and the feature level has reached the floor; then runs its groups and
+  /// announces its endpoints. An error of `may_wait` ends the wait. Errors: not_found (it has left), invalid_argument
+  /// (it is no member, or in another rack), unsupported (the cluster's feature level).
   Task<Status> join(std::function<Status()> may_wait = {});
   /// Closes the write-ahead log, so that the next start is quick. Optional, before stop().
   Task<Status> close();
@@ -111,7 +111,7 @@ class Member {
   bool majority_is_up(const std::vector<NodeId>& replicas) const;
   /// 0 if this member knows no leader that is up, or if the group lacks a majority.
   NodeId live_leader(const GroupInfo& group) const;
-  /// For a command that creates groups (ClusterState::create_groups). Empty below spread_feature_level.
+  /// For a command that creates groups (ClusterState::create_groups).
   std::vector<NodeId> down_for_placement() const;
 
   /// 1, and up to 4 as the round trip to another datacenter grows (raft::Config::pace). Whoever has one batch in flight
@@ -166,6 +166,7 @@ class Member {
   void look_for_foreign_groups();
   Task<void> announce_address();
   Task<void> raise_level();
+  Task<Status> wait_for_floor(const std::function<Status()>& may_wait);
   void follow_metadata();
   void leave();
   Task<void> tend_members();

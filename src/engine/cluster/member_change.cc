@@ -108,9 +108,8 @@ void ClusterState::turn_back() {
 }
 
 Status ClusterState::give_up(NodeId dead, bool lose_data) {
-  TRY_STATUS(check_active(give_up_feature_level));
   if (!change_) return {};
-  const bool passes_over = level_ >= dead_targets_feature_level;
+  const bool passes_over = rules().passes_over_dead;
   if (change_->joins(dead)) {
     if (!passes_over)
       TRY_STATUS(cancel_change(dead));
@@ -136,7 +135,7 @@ Status ClusterState::give_up(NodeId dead, bool lose_data) {
 /// A dead node cannot catch up. It becomes a replica that has missed writes, and all others of the target get them in
 /// its place, so that every quorum has them. Where there is no other, only a change that loses data goes on.
 void ClusterState::pass_over_dead() {
-  if (!change_ || change_->given_up.empty() || level_ < dead_targets_feature_level) return;
+  if (!change_ || change_->given_up.empty() || !rules().passes_over_dead) return;
   if (defects_.has(defect::wait_for_dead_targets)) return;
   const auto dead = [&](NodeId node) { return change_->is_dead(node); };
   for (auto& [id, shard] : shards_) {
@@ -198,7 +197,7 @@ std::set<NodeId> ClusterState::needed_to_cancel() const {
 void ClusterState::begin_moves(uint64_t index, const std::vector<NodeId>& newcomers, GroupMap::Moves moves) {
   const Ring ring = target_ring();
   for (auto& [id, shard] : shards_) aim(shard, placement_(shard.scope, shard.range.to, ring));
-  if (!change_->moves) groups_.aim(future_members(), newcomers, placement_level(), moves);
+  if (!change_->moves) groups_.aim(future_members(), newcomers, rules(), moves);
   pass_over_dead();
   change_->shards = moving();
   change_->began = index;
@@ -226,7 +225,7 @@ void ClusterState::aim(Shard& shard, std::vector<NodeId> replicas) {
   if (replicas.empty()) return;
   derived_ = {};
   const bool stays = same_set(shard.replicas, replicas);
-  const bool shares_change = level_ >= machines_feature_level;
+  const bool shares_change = rules().has_machines;
   // Another node has entered the change, and this move is not affected.
   if (shares_change && !stays && shard.stand_ins.empty() && same_set(shard.target, replicas)) {
     shard.target = std::move(replicas);
@@ -246,7 +245,7 @@ void ClusterState::aim(Shard& shard, std::vector<NodeId> replicas) {
   }
   shard.caught_up.clear();
   // A change may take over a move to fewer replicas.
-  const bool fills_all = level_ >= filled_replicas_feature_level && !shard.stand_ins.empty();
+  const bool fills_all = rules().fills_replicas && !shard.stand_ins.empty();
   shard.stand_ins = fills_all ? shard.target : std::vector<NodeId>();
   shard.settling = false;
   raise_epoch(shard);
@@ -314,11 +313,13 @@ void ClusterState::finish_if_done() {
 
 /// Groups are badly spread that were placed at a lower level, or without a node that was joining.
 void ClusterState::spread_groups() {
-  if (!change_ && placement_level() >= spread_feature_level) groups_.spread(ring_.places());
+  if (!change_ && rules().spreads_groups) groups_.spread(ring_.places());
 }
 
-FeatureLevel ClusterState::placement_level() const {
-  return defects_.has(defect::crowd_groups) ? spread_feature_level - 1 : level_;
+MemberRules ClusterState::rules() const {
+  MemberRules rules = cluster_replay::rules_at(level_);
+  if (defects_.has(defect::crowd_groups)) rules.spreads_groups = false;
+  return rules;
 }
 
 /// Neighbours that no token of the ring keeps apart any more become one.
@@ -368,7 +369,7 @@ std::vector<ShardId> ClusterState::create_groups(const std::string& scope, uint3
   GroupMap::Members members = future_members();
   // Nothing may depend on a node whose join can still fail, unless the group needs it for its number of replicas.
   if (change_ && change_->late_votes && copies <= ring_.machines()) members = ring_.places();
-  groups_.create(std::move(groups), members, placement_level(), down);
+  groups_.create(std::move(groups), members, rules(), down);
   return made;
 }
 
@@ -407,7 +408,7 @@ std::vector<ShardId> ClusterState::create_assigned_groups(const std::string& sco
     group.made = index;
     made.push_back(group.id);
   }
-  groups_.create(std::move(groups), future_members(), placement_level());
+  groups_.create(std::move(groups), future_members(), rules());
   return made;
 }
 
@@ -452,7 +453,7 @@ void ClusterState::replace_shards(const std::string& scope, const std::vector<No
   for (auto& [id, shard] : shards_) {
     if (shard.scope != scope) continue;
     std::vector<NodeId> replicas = placement_(scope, shard.range.to, ring_);
-    if (level_ >= filled_replicas_feature_level && !replicas.empty() && !shard.replicas.empty()) {
+    if (rules().fills_replicas && !replicas.empty() && !shard.replicas.empty()) {
       move_to_replication(shard, std::move(replicas), abandoned);
       continue;
     }

@@ -3,6 +3,7 @@
 #include <cmath>
 
 #include "engine/cluster/cluster_state.h"
+#include "engine/cluster/test_commands.h"
 #include "engine/cluster/tokens.h"
 
 namespace asterism {
@@ -43,7 +44,7 @@ struct Members {
   Status add(uint32_t id) {
     NodeInfo node = info(id);
     node.tokens = joining_tokens(state.ring(), node.place, tokens_per_node, {3});
-    return apply(ClusterState::add_node_command(node));
+    return apply(add_node_command(node));
   }
   /// Every mover says once that it caught up. Returns how many shards that concerned.
   size_t catch_up() {
@@ -136,7 +137,7 @@ TEST(MemberChange, EveryStepRaisesTheEpoch) {
 TEST(MemberChange, NoNodeLeavesWhileOneJoins) {
   Members cluster(4);
   ASSERT_TRUE(cluster.add(5));
-  const Status second = cluster.apply(ClusterState::remove_node_command(NodeId{1}));
+  const Status second = cluster.apply(remove_node_command(NodeId{1}));
   ASSERT_FALSE(second);
   EXPECT_EQ(second.error().code, ErrorCode::already_exists);
   EXPECT_EQ(second.error().message, "one change of members at a time: n5 is joining");
@@ -144,7 +145,7 @@ TEST(MemberChange, NoNodeLeavesWhileOneJoins) {
 
 TEST(MemberChange, ANodeThatLeavesGoesWhenItHoldsNothingBack) {
   Members cluster(4);
-  ASSERT_TRUE(cluster.apply(ClusterState::remove_node_command(NodeId{1})));
+  ASSERT_TRUE(cluster.apply(remove_node_command(NodeId{1})));
   EXPECT_TRUE(cluster.state.nodes().contains(NodeId{1}));
   cluster.move_all();
   for (const auto& [id, shard] : cluster.state.shards()) EXPECT_FALSE(shard.has_replica(NodeId{1}));
@@ -158,7 +159,7 @@ TEST(MemberChange, ANodeThatLeavesGoesWhenItHoldsNothingBack) {
 
 TEST(MemberChange, ADeadNodeGoesWithoutBeingAsked) {
   Members cluster(4);
-  ASSERT_TRUE(cluster.apply(ClusterState::remove_node_command(NodeId{1}, true)));
+  ASSERT_TRUE(cluster.apply(remove_node_command(NodeId{1}, true)));
   EXPECT_TRUE(cluster.state.change()->is_dead(NodeId{1}));
   for (const auto& [id, shard] : cluster.state.shards())
     for (NodeId mover : shard.movers()) EXPECT_NE(mover, NodeId{1});
@@ -173,7 +174,7 @@ TEST(MemberChange, ADeadNodeGoesWithoutBeingAsked) {
 
 TEST(MemberChange, ADeadNodeStaysWhereItsRemovalIsCancelled) {
   Members cluster(4);
-  ASSERT_TRUE(cluster.apply(ClusterState::remove_node_command(NodeId{1}, true)));
+  ASSERT_TRUE(cluster.apply(remove_node_command(NodeId{1}, true)));
   ASSERT_TRUE(cluster.apply(ClusterState::cancel_command(NodeId{1})));
   EXPECT_FALSE(cluster.state.change());
   EXPECT_TRUE(cluster.state.nodes().contains(NodeId{1}));
@@ -182,7 +183,7 @@ TEST(MemberChange, ADeadNodeStaysWhereItsRemovalIsCancelled) {
 
 TEST(MemberChange, TooFewNodesMustNotBeLeft) {
   Members cluster;
-  const Status refused = cluster.apply(ClusterState::remove_node_command(NodeId{3}));
+  const Status refused = cluster.apply(remove_node_command(NodeId{3}));
   ASSERT_FALSE(refused);
   EXPECT_NE(refused.error().message.find("keyspace a has 3 replicas"), std::string::npos) << refused.error().message;
 }
@@ -190,7 +191,7 @@ TEST(MemberChange, TooFewNodesMustNotBeLeft) {
 TEST(MemberChange, AReplacementTakesTokensAndShards) {
   Members cluster;
   std::vector<int64_t> tokens = cluster.state.node(NodeId{2})->tokens;
-  ASSERT_TRUE(cluster.apply(ClusterState::add_node_command(info(4), NodeId{2})));
+  ASSERT_TRUE(cluster.apply(add_node_command(info(4), NodeId{2})));
   cluster.move_all();
   ASSERT_TRUE(cluster.apply(ClusterState::ready_command(NodeId{4})));
   EXPECT_FALSE(cluster.state.nodes().contains(NodeId{2}));

@@ -18,7 +18,7 @@ bool MemberChange::asks(NodeId node) const {
 
 Status ClusterState::check_may_join() const {
   const bool only_joins = change_ && !change_->comes.empty() && change_->leaves.empty() && !change_->cancelled;
-  return only_joins && level_ >= machines_feature_level ? Status() : check_no_change();
+  return only_joins && rules().has_machines ? Status() : check_no_change();
 }
 
 /// Adds the joiner to `change`, and its own tokens to those of the earlier joiners.
@@ -70,7 +70,7 @@ Status ClusterState::check_machines(const MemberChange& change) const {
 
 Status ClusterState::check_enough_stay(const MemberChange& change) const {
   // Without machines, a node that takes the place of another one takes all its shards.
-  if (change.leaves.empty() || (change.replaces() && level_ < machines_feature_level)) return {};
+  if (change.leaves.empty() || (change.replaces() && !rules().has_machines)) return {};
   const Ring rest = ring_after(change);
   if (rest.places().empty())
     return fail(ErrorCode::invalid_argument, "{} is the only {}", name_of(*change.leaves.begin()),
@@ -114,7 +114,7 @@ Status ClusterState::change_members(uint64_t index, MemberRequest request) {
   if (change.ready)
     for (const auto& [id, node] : change_->comes) change.said_ready.insert(id);
   change.dead = change.ready = request.dead && change.comes.empty();
-  change.late_votes = only_joins && level_ >= late_votes_feature_level && !defects_.has(defect::vote_before_membership);
+  change.late_votes = only_joins && rules().has_late_votes && !defects_.has(defect::vote_before_membership);
   change_ = std::move(change);
   ++members_version_;
   for (const NodeId node : splitters)

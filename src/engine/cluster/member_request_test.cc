@@ -23,10 +23,10 @@ struct Cluster {
   uint64_t index = 0;
   size_t factor = 3;
 
-  explicit Cluster(const std::vector<NodeInfo>& founders, FeatureLevel level = newest_feature_level) {
+  explicit Cluster(const std::vector<NodeInfo>& founders) {
     state.set_placement(placement());
     EXPECT_TRUE(apply(ClusterState::bootstrap_command(founders, 4)));
-    EXPECT_TRUE(apply(ClusterState::raise_level_command(level)));
+    EXPECT_TRUE(apply(ClusterState::raise_level_command(newest_feature_level)));
     state.create_shards("a");
     state.create_groups("topic/", 0, 24, 3, ++index);
   }
@@ -156,15 +156,6 @@ TEST(MemberRequest, TheLastCancelledJoinerTurnsTheChangeBack) {
   EXPECT_EQ(cluster.state.nodes().size(), 3u);
 }
 
-TEST(MemberRequest, BelowItsLevelAReplicationHoldsAtOnceAsStoredLogsHaveIt) {
-  Cluster cluster(three, filled_replicas_feature_level - 1);
-  for (const size_t factor : {1, 3}) {
-    cluster.replicate(factor);
-    EXPECT_EQ(cluster.state.shards().begin()->second.replicas.size(), factor);
-    EXPECT_FALSE(cluster.state.is_changing());
-  }
-}
-
 TEST(MemberRequest, ShardsMoveToTheReplicasThatTheirKeyspaceGets) {
   Cluster cluster(three);
   const Shard& shard = cluster.state.shards().begin()->second;
@@ -254,16 +245,6 @@ TEST(MemberRequest, WhatIsRefusedChangesNothing) {
   EXPECT_FALSE(cluster.change({.comes = {{info(7, 1), NodeId{4}}, {info(8, 1), NodeId{4}}}}));
   EXPECT_FALSE(cluster.state.check_assignment({NodeId{1}, NodeId{4}}));
   EXPECT_EQ(cluster.state.snapshot(), before);
-}
-
-TEST(MemberRequest, EarlierLevelsTakeOneJoinAtATime) {
-  Cluster cluster(three, machines_feature_level - 1);
-  EXPECT_EQ(cluster.change({.comes = {{info(4)}}}).error().code, ErrorCode::unsupported);
-  NodeInfo first = info(4), second = info(5);
-  first.tokens = {4};
-  second.tokens = {5};
-  ASSERT_TRUE(cluster.apply(ClusterState::add_node_command(first)));
-  EXPECT_EQ(cluster.apply(ClusterState::add_node_command(second)).error().code, ErrorCode::already_exists);
 }
 
 }  // namespace member_request_test

@@ -47,7 +47,7 @@ Bytes MetadataState::snapshot() const {
   ASSERT(check_guard());
   meta::Snapshot out;
   out.set_index(applied_);
-  // Versions of the program that lack a section can read this as long as the section is empty.
+  // A program that lacks a section can read this as long as the section is empty.
   for (const auto& [name, section] : sections_)
     if (Bytes content = section->snapshot(); !content.empty()) (*out.mutable_sections())[name] = std::move(content);
   return out.SerializeAsString();

@@ -4,12 +4,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "engine/cluster/feature_level.h"
-
 namespace asterism {
-
-/// Pings carry a NodeVerdict. The settings `step_aside` and `names_in_metrics`.
-inline constexpr FeatureLevel verdict_feature_level = 18;
 
 /// Of several ailments, a verdict names the first.
 enum class Ailment : uint8_t { none = 0, slow_disk = 1, broken_link = 2, full_disk = 3, wrong_clock = 4 };

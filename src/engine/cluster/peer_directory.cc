@@ -179,11 +179,7 @@ Status PeerDirectory::admit(const rpc::Header& hello) {
   const NodeId node{hello.node()};
   if (member_ == nullptr) return {};
   if (is_fenced()) return fail(ErrorCode::unavailable, "another process runs as node {}", member_->options.self);
-  if (!hello.has_residence()) {
-    const Address caller{hello.host(), static_cast<uint16_t>(hello.port())};
-    if (caller.host.empty() || !known_.contains(node) || is_at_home(node, caller)) return {};
-    return fail(ErrorCode::unauthorized, "a node of an earlier release cannot move: upgrade it");
-  }
+  if (!hello.has_residence()) return {};  // its log is damaged, and it only waits for a caller
   const rpc::Residence& claimed = hello.residence();
   const auto take = [&]() -> Status {
     if (hello.is_fenced()) {
@@ -220,7 +216,7 @@ std::vector<Address> PeerDirectory::witnesses_of_move(NodeId mover) const {
   return witnesses;
 }
 
-/// The question is a HELLO that expects no node, which every release answers with a HELLO of its own.
+/// The question is a HELLO that expects no node, and the answer is a HELLO too.
 Task<Result<rpc::Header>> PeerDirectory::ask(Address to, rpc::Header question) {
   constexpr size_t answer_read_bytes = 4096;
   CO_TRY(const auto stream, co_await asterism::connect(within_, to));
@@ -239,6 +235,7 @@ Task<void> PeerDirectory::check_move(NodeId node, rpc::Residence claimed, std::v
   question.set_kind(rpc::Header::HELLO);
   question.set_cluster(member_->options.cluster_name);
   question.set_node(member_->options.self.value);
+  question.set_level(newest_feature_level);
   *question.mutable_residence() = own_;
   question.set_mover(node.value);
   *question.mutable_moves_to() = claimed;
@@ -246,7 +243,7 @@ Task<void> PeerDirectory::check_move(NodeId node, rpc::Residence claimed, std::v
   const auto hear = [&](Address witness) -> Task<void> {
     const Result<rpc::Header> answer = co_await with_timeout(objection_limit, ask(witness, question));
     if (!answer || answer->cluster() != question.cluster()) co_return;
-    // An earlier release does not understand the question, but shows that the member still runs.
+    // A node whose log is damaged has no residence, but shows that the member still runs.
     if (answer->has_residence() ? !answer->objects() : answer->node() != node.value) co_return;
     objector = witness;
     const auto known = known_.find(node);

@@ -51,8 +51,11 @@ class PeerDirectory final : public Network {
 
   /// Where to look for the node after so many failed attempts. `given` is what Rpc::set_peer has said.
   std::optional<Address> route(NodeId node, const Address& given, uint32_t failures) const;
-  /// Whether the node is admitted at that address without a check.
-  bool admits_at_once(NodeId node, const Address& address) const { return !is_fenced() && is_at_home(node, address); }
+  /// Whether requests may be sent before the node has answered the HELLO. A node that has never told its residence may
+  /// run a release that must not get them.
+  bool admits_at_once(NodeId node, const Address& address) const {
+    return !is_fenced() && known_.contains(node) && is_at_home(node, address);
+  }
   /// Whether a peer has admitted another process as this member. This one then talks to no node.
   bool is_fenced() const { return executor_.now() < fenced_until_; }
   /// Adds this node's residence to a HELLO for that node.

@@ -115,7 +115,6 @@ struct Node final : TestMember {
     const auto ignore = [](const Record&) { return Status(); };
     CO_TRY_STATUS(co_await open({{foreign, ignore}}));
     wal().release(foreign, Position::last());
-    host.allow_references([] { return true; });
     host.on_damage([this](ShardId) { ++*settings.damages; });
     const Configuration first = seeds().first_configuration();
     for (uint64_t i = 0; i < settings.groups; ++i) {

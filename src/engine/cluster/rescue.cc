@@ -58,14 +58,9 @@ Task<Result<Rescue::Roll>> Rescue::call_roll() {
       co_await member_.rpc.call_all(nodes, rpc_method::rescue_roll_call, {}, roll_call_limit, RpcPriority::control);
   Roll roll;
   for (size_t i = 0; i < nodes.size(); ++i) {
-    const bool is_older_version = !answers[i] && answers[i].error().code == ErrorCode::unsupported;
-    if (!answers[i] && !is_older_version) continue;
-    ByteReader in(answers[i] ? BytesView(*answers[i]) : BytesView());
-    if (is_older_version || in.varint() < rescue_feature_level)
-      co_return fail(ErrorCode::unsupported,
-                     "a rescue needs feature level {} on every machine that is left: upgrade {}, or remove "
-                     "most_feature_level from its node.toml, and restart it",
-                     rescue_feature_level, member_.cluster.machine_name(nodes[i]));
+    if (!answers[i]) continue;
+    ByteReader in(*answers[i]);
+    std::ignore = in.varint();  // only the last release reads the level
     roll.answered.insert(nodes[i]);
     roll.shunned.merge(read_nodes(in));
     for (const NodeId up : read_nodes(in)) roll.reached_by.try_emplace(up, nodes[i]);
@@ -182,11 +177,6 @@ Task<Status> Rescue::elect_and_expel(const RescuePlan& plan, Instant deadline) {
     CO_TRY_STATUS(co_await metadata.barrier(member_.ports.executor.now() + metadata_patience));
   }
   if (has_ended(plan) || is_in_flight(plan)) co_return Status();
-  // The level waits for all members, but only the survivors will ever apply these entries.
-  while (member_.cluster.level() < rescue_feature_level) {
-    Bytes raise = ClusterState::raise_level_command(member_.cluster.level() + 1);
-    CO_TRY(std::ignore, co_await metadata.tell(ClusterState::section_name, std::move(raise), deadline));
-  }
   Bytes command;
   ByteWriter out(command);
   write_plan(plan, out);
@@ -212,7 +202,6 @@ Task<Status> Rescue::carry_out(RescuePlan plan, Instant deadline) {
 // The only command is a plan. A snapshot has the nodes that were given up and the latest plan, or is empty.
 
 Result<Bytes> Rescue::apply(uint64_t index, BytesView command) {
-  TRY_STATUS(member_.cluster.check_active(rescue_feature_level));
   ByteReader in(command);
   RescuePlan plan = read_plan(in);
   if (in.failed() || !in.at_end()) return fail(ErrorCode::invalid_argument, "a malformed command to section rescue");

@@ -5,9 +5,6 @@
 
 namespace asterism {
 
-/// The section "rescue"; RPCs `rescue_roll_call` and `rescue_shun`.
-inline constexpr FeatureLevel rescue_feature_level = 18;
-
 /// Section "rescue": all nodes that rescues have given up, and the latest plan. Used by one core.
 class Rescue final : public MetadataSection {
  public:

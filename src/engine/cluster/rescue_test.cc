@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "engine/cluster/node_sets.h"
+#include "engine/cluster/test_commands.h"
 #include "engine/cluster/test_member.h"
 #include "engine/cluster/tokens.h"
 #include "engine/runtime/sim/sim_network.h"
@@ -54,7 +55,7 @@ struct Cluster {
   void join(uint32_t id) {
     NodeInfo node = info(id);
     node.tokens = joining_tokens(state.target_ring(), node.place, 4, {3});
-    apply(ClusterState::add_node_command(node));
+    apply(add_node_command(node));
   }
   /// The `gone` nodes take no step.
   void finish(const std::set<NodeId>& gone) {
@@ -144,7 +145,7 @@ TEST(Expulsion, LeavesOneReplicaAndJoinsBringTheOthersBack) {
 
 TEST(Expulsion, KeepsASurvivorThatWasBeingDecommissioned) {
   Cluster cluster(five);
-  cluster.apply(ClusterState::remove_node_command(NodeId{1}));
+  cluster.apply(remove_node_command(NodeId{1}));
   cluster.rescue_without(ids({3, 4, 5}));
   cluster.expect_everything_on(ids({1, 2}));
 }
@@ -198,7 +199,7 @@ struct Node final : TestMember, MetadataSection {
   std::map<ShardId, std::unique_ptr<Note>> notes;
   Rescue rescue{*this};
 
-  Node(sim::Machine& on, FeatureLevel level) : TestMember(on, {}, {{.supported_level = level}}) { boot(run()); }
+  explicit Node(sim::Machine& on) : TestMember(on) { boot(run()); }
   ~Node() override { halt(); }
   Task<Status> run() {
     CO_TRY_STATUS(co_await open());
@@ -233,9 +234,10 @@ class SimulatedRescue : public testing::TestWithParam<int> {
  protected:
   void found() {
     for (size_t i = 0; i < machines; ++i)
-      simulation.add_machine({}).set_process([this](sim::Machine& on) { return std::make_unique<Node>(on, level); });
+      simulation.add_machine({}).set_process([](sim::Machine& on) { return std::make_unique<Node>(on); });
     for (size_t i = 0; i < machines; ++i) simulation.machine(i).start();
-    ASSERT_TRUE(simulation.run_until([&] { return node(0).ready && node(0).cluster.level() == level; }, 60s));
+    ASSERT_TRUE(
+        simulation.run_until([&] { return node(0).ready && node(0).cluster.level() == newest_feature_level; }, 60s));
     ASSERT_TRUE(run(0, node(0).metadata.propose("notes", "", soon(0))));
     write(0, "before");
     simulation.run_for(1s);
@@ -280,7 +282,6 @@ class SimulatedRescue : public testing::TestWithParam<int> {
   }
 
   const size_t machines = GetParam() % 2 == 0 ? 3 : 5, survivors = machines / 2;
-  FeatureLevel level = newest_feature_level;
   sim::Simulation simulation{static_cast<uint64_t>(GetParam())};
 };
 
@@ -315,20 +316,6 @@ TEST_P(SimulatedRescue, GoesOnAfterAPowerCutWhileTheMajorityReturns) {
   restart_survivors();
   rescue();
   EXPECT_TRUE(simulation.run_until([&] { return majority_has_left(); }, 60s));
-  expect_notes("before");
-}
-
-TEST_P(SimulatedRescue, NeedsUpgradedSurvivorsAndRaisesTheLevel) {
-  level = rescue_feature_level - 1;
-  found();
-  destroy_majority();
-  const Result<Bytes> refused = run(0, node(0).plan_and_rescue());
-  ASSERT_FALSE(refused);
-  EXPECT_EQ(refused.error().code, ErrorCode::unsupported);
-  level = rescue_feature_level;
-  restart_survivors();
-  rescue();
-  EXPECT_EQ(node(0).cluster.level(), rescue_feature_level);
   expect_notes("before");
 }
 

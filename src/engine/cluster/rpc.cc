@@ -499,12 +499,25 @@ static rpc::Header hello_of(const RpcOptions& options) {
   hello.set_kind(rpc::Header::HELLO);
   hello.set_cluster(options.cluster);
   hello.set_node(options.self.value);
+  hello.set_level(newest_feature_level);
   return hello;
+}
+
+/// Refuses a program below the floor of feature levels, which would misread messages and log entries.
+Status Rpc::check_release(const rpc::Header& hello) {
+  // The last release tells no level. It is the first one that tells its residence.
+  if (hello.level() == 0 ? hello.has_residence() : !is_below_floor(hello.level())) return {};
+  const Error error{
+      ErrorCode::unavailable,
+      fmt::format("node {} runs a release that is too old for a rolling upgrade: stop and upgrade it", hello.node())};
+  if (too_old_.size() < small_cluster_nodes && too_old_.insert(NodeId{hello.node()}).second)
+    log_.warning("{}", error.message);
+  return fail(error);
 }
 
 Task<Status> Rpc::converse(Peer& peer, Stream& stream) {
   const PeerDirectory* directory = directory_of(network_);
-  // At a new address, requests wait until the process there is admitted.
+  // For a new address or an unknown node, requests wait until the process there is admitted.
   peer.may_have_served = directory == nullptr || directory->admits_at_once(peer.node, stream.remote_address());
   stream.limit_unacknowledged(unacknowledged_limit);
   if (on_stream_ && !on_stream_(stream, peer.node)) co_return fail(ErrorCode::closed, "the link is cut");
@@ -543,6 +556,7 @@ Task<Status> Rpc::read_replies(Peer& peer, Stream& stream) {
         if (header.cluster() != options_.cluster || header.node() != peer.node.value)
           co_return fail(ErrorCode::invalid_argument, "{} is node {} of cluster '{}'",
                          stream.remote_address().to_string(), header.node(), header.cluster());
+        CO_TRY_STATUS(check_release(header));
         if (directory != nullptr) directory->note_answer(header);
         if (header.error_code() != 0) {
           peer.may_have_served = false;
@@ -600,8 +614,6 @@ static bool answer_hello(const RpcOptions& options, PeerDirectory* directory, co
   }
   answer.set_error_code(static_cast<uint32_t>(admitted.error().code));
   answer.set_error_message(admitted.error().message);
-  // An earlier release would take a HELLO of the expected node for an admission.
-  if (!hello.has_residence()) answer.clear_node();
   return false;
 }
 
@@ -640,7 +652,7 @@ Task<void> Rpc::serve(std::unique_ptr<Stream> stream) {
         break;
       }
       if (header.kind() == rpc::Header::HELLO) {
-        if (from || header.node() == 0) break;
+        if (from || header.node() == 0 || !check_release(header)) break;
         rpc::Header hello = hello_of(options_);
         if (!answer_hello(options_, directory, header, hello)) {
           co_await turn_away(*stream, hello);

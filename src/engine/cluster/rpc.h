@@ -16,6 +16,10 @@
 
 namespace asterism {
 
+namespace rpc {
+class Header;
+}
+
 /// Names a handler. Each layer owns a range: 1–99 cluster, 100–199 tables.
 using RpcMethod = uint16_t;
 
@@ -114,6 +118,7 @@ class Rpc {
   Task<void> peer_loop(Peer& peer);
   Task<Status> converse(Peer& peer, Stream& stream);
   Task<Status> read_replies(Peer& peer, Stream& stream);
+  Status check_release(const rpc::Header& hello);
   Task<void> write_loop(std::shared_ptr<Connection> connection, Stream& stream);
   Task<Result<Bytes>> dispatch(RpcMethod method, RpcRequest request);
   Peer* find(NodeId node, Lane lane) const;
@@ -136,6 +141,7 @@ class Rpc {
   Address listens_at_;
   std::map<NodeId, Address> addresses_;
   std::set<NodeId> shunned_;
+  std::set<NodeId> too_old_;                                        // the log has named them
   std::map<std::pair<NodeId, Lane>, std::unique_ptr<Peer>> peers_;  // from their first use on
   std::function<void(NodeId, bool)> on_sign_;
   std::function<bool(Stream&, NodeId)> on_stream_;

@@ -4,6 +4,7 @@
 
 #include "engine/base/utf8.h"
 #include "engine/cluster/faulty_network.h"
+#include "engine/cluster/feature_level.h"
 #include "engine/cluster/rpc_frame.h"
 #include "engine/runtime/channel.h"
 #include "engine/runtime/io.h"
@@ -433,6 +434,12 @@ TEST(Rpc, EndsWithEverythingUnderWay) {
   }
 }
 
+rpc::Header of_level(FeatureLevel level) {
+  rpc::Header header;
+  header.set_level(level);
+  return header;
+}
+
 /// Speaks raw bytes to a node and says whether the node closed the connection.
 bool closes_after(const Bytes& bytes) {
   Cluster cluster(1);
@@ -459,8 +466,7 @@ bool closes_after(const Bytes& bytes) {
   return closed;
 }
 
-Bytes frame(rpc::Header::Kind kind, Bytes payload = {}) {
-  rpc::Header header;
+Bytes frame(rpc::Header::Kind kind, Bytes payload = {}, rpc::Header header = of_level(newest_feature_level)) {
   header.set_kind(kind);
   header.set_method(echo);
   header.set_cluster("test");
@@ -478,6 +484,13 @@ TEST(Rpc, CorruptAndForeignFramesEndTheConnection) {
   damaged.back() ^= 1;
   EXPECT_TRUE(closes_after(damaged));
   EXPECT_FALSE(closes_after(frame(rpc::Header::HELLO)));
+}
+
+TEST(Rpc, OnlyTheLastReleaseAndLaterOnesAreServed) {
+  rpc::Header of_last_release;
+  of_last_release.mutable_residence()->set_life(1);
+  EXPECT_FALSE(closes_after(frame(rpc::Header::HELLO, {}, of_last_release)));
+  EXPECT_TRUE(closes_after(frame(rpc::Header::HELLO, {}, rpc::Header()) + frame(rpc::Header::REQUEST, "x")));
 }
 
 TEST(RpcFrame, DecodesInAnyPieces) {

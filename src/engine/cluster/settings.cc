@@ -2,19 +2,12 @@
 
 #include <charconv>
 
-#include "engine/cluster/node_verdict.h"
-
 namespace asterism {
 
 constexpr std::string_view move_rate = "move_mib_per_second", balancing = "balancer";
 constexpr std::string_view clock_tolerance = "clock_tolerance_seconds", stepping_aside = "step_aside";
 constexpr std::string_view metric_names = "names_in_metrics", strictness = "strict_access";
 constexpr uint32_t most_clock_tolerance_seconds = 86'400;
-
-FeatureLevel ClusterSettings::level_of(std::string_view name) {
-  if (name == stepping_aside || name == metric_names || name == strictness) return verdict_feature_level;
-  return name == clock_tolerance ? clocks_feature_level : balance_feature_level;
-}
 
 static Status set_number(std::string_view name, std::string_view value, uint32_t most, uint32_t& to) {
   uint32_t number = 0;

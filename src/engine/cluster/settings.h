@@ -6,7 +6,6 @@
 #include <string_view>
 
 #include "engine/base/result.h"
-#include "engine/cluster/feature_level.h"
 
 namespace asterism {
 
@@ -25,9 +24,6 @@ struct ClusterSettings {
   bool names_in_metrics = false;
   /// With logins, a role needs a grant for the files of others and for wallets.
   bool strict_access = false;
-
-  /// Earlier versions fail on a setting that they do not know.
-  static FeatureLevel level_of(std::string_view name);
 
   /// Errors: not_found (no such setting), invalid_argument naming what it may be. Then nothing changes.
   Status set(std::string_view name, std::string_view value);

@@ -29,7 +29,7 @@ TEST(ClusterSettings, NonsenseIsRefusedAndChangesNothing) {
 
 TEST(ClusterSettings, AreKeptByTheLogAndItsSnapshots) {
   ClusterState state;
-  ASSERT_TRUE(state.apply(1, ClusterState::raise_level_command(balance_feature_level)));
+  ASSERT_TRUE(state.apply(1, ClusterState::raise_level_command(newest_feature_level)));
   ASSERT_TRUE(state.apply(1, ClusterState::set_command("move_mib_per_second", "7")));
   EXPECT_EQ(state.settings().move_mib_per_second, 7u);
   ASSERT_TRUE(state.apply(2, ClusterState::set_command("balancer", "off")));

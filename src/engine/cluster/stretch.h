@@ -6,12 +6,8 @@
 #include <vector>
 
 #include "engine/base/id.h"
-#include "engine/cluster/feature_level.h"
 
 namespace asterism {
-
-/// Section cluster's commands `set_stretch` and `set_home`, witnesses, and the RPCs of a takeover.
-inline constexpr FeatureLevel stretch_feature_level = 19;
 
 struct Stretch {
   /// filling -> whole -> out -> filling. A side that is being filled after it was out may go out again.

@@ -6,6 +6,7 @@
 #include "engine/cluster/node_sets.h"
 #include "engine/cluster/quota.h"
 #include "engine/cluster/stretch_judge.h"
+#include "engine/cluster/test_commands.h"
 #include "engine/cluster/voters.h"
 
 namespace asterism {
@@ -109,9 +110,9 @@ TEST(Stretch, NeedsTwoDatacentersOfTwoMachinesAndKeepsThem) {
   EXPECT_FALSE(Sides("aaab", false).step(filling));
   EXPECT_FALSE(Sides("aabbcc", false).step(filling));
   Sides sides("aabbb");
-  EXPECT_FALSE(sides.apply(ClusterState::add_node_command(info(21, 'c'))));
-  EXPECT_FALSE(sides.apply(ClusterState::remove_node_command(NodeId{1})));
-  EXPECT_TRUE(sides.apply(ClusterState::remove_node_command(NodeId{5})));
+  EXPECT_FALSE(sides.apply(add_node_command(info(21, 'c'))));
+  EXPECT_FALSE(sides.apply(remove_node_command(NodeId{1})));
+  EXPECT_TRUE(sides.apply(remove_node_command(NodeId{5})));
   sides.end_moves();
   EXPECT_EQ(sides.layouts(), Texts{"aabb"});
 }
@@ -163,15 +164,15 @@ TEST(Stretch, AWitnessStretchesTheClusterAndComesAndLeavesAtOnce) {
   Sides sides("abab", false);
   NodeInfo misplaced = info(5, 'w');
   misplaced.place.datacenter = "a";
-  EXPECT_FALSE(sides.apply(ClusterState::add_node_command(misplaced)));
-  ASSERT_TRUE(sides.apply(ClusterState::add_node_command(info(5, 'w'))));
+  EXPECT_FALSE(sides.apply(add_node_command(misplaced)));
+  ASSERT_TRUE(sides.apply(add_node_command(info(5, 'w'))));
   EXPECT_EQ(sides.state.stretch().phase, filling);
   EXPECT_FALSE(sides.state.change());
-  EXPECT_FALSE(sides.apply(ClusterState::add_node_command(info(6, 'w'))));
+  EXPECT_FALSE(sides.apply(add_node_command(info(6, 'w'))));
   EXPECT_FALSE(sides.step(off));
-  ASSERT_TRUE(sides.apply(ClusterState::add_node_command(info(6, 'w'), NodeId{5})));
+  ASSERT_TRUE(sides.apply(add_node_command(info(6, 'w'), NodeId{5})));
   EXPECT_TRUE(sides.state.removed(NodeId{5}));
-  ASSERT_TRUE(sides.apply(ClusterState::remove_node_command(NodeId{6})));
+  ASSERT_TRUE(sides.apply(remove_node_command(NodeId{6})));
   EXPECT_EQ(sides.voters(), "aabb");
 }
 

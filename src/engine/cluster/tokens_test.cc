@@ -82,7 +82,7 @@ TEST(Tokens, FoundersOwnTheSameShare) {
     EXPECT_LT(Cluster(cores).most_off_the_mean(1), 1e-9);
 }
 
-TEST(Tokens, FoundersOfOneCoreHaveTheTokensOfEarlierVersions) {
+TEST(Tokens, FoundersOfOneCoreHaveEvenTokens) {
   const Cluster cluster({1, 1, 1});
   const std::vector<int64_t>& second = cluster.state.nodes().at(NodeId{2}).tokens;
   EXPECT_EQ(second, even_tokens(3, per_node)[1]);

@@ -22,9 +22,7 @@ void VerdictWatch::stop() {
   tasks_.cancel();
 }
 
-bool VerdictWatch::may_step_aside() const {
-  return member_.cluster.level() >= verdict_feature_level && member_.cluster.settings().step_aside;
-}
+bool VerdictWatch::may_step_aside() const { return member_.cluster.settings().step_aside; }
 
 std::map<NodeId, NodeVerdict> VerdictWatch::sick_nodes() const {
   std::map<NodeId, NodeVerdict> nodes{{member_.options.self, verdict_}};
@@ -116,8 +114,7 @@ Cover VerdictWatch::find_cover() const {
 
 void VerdictWatch::carry_out(NodeVerdict verdict) {
   const NodeVerdict before = std::exchange(verdict_, verdict);
-  // Earlier versions would misread the pings.
-  if (member_.cluster.level() >= verdict_feature_level) member_.liveness.announce(verdict);
+  member_.liveness.announce(verdict);
   member_.host.set_steps_aside(verdict.steps_aside());
 
   const Log& log = member_.options.log;

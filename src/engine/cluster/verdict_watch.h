@@ -15,7 +15,6 @@ class VerdictWatch {
   void start();
   void stop();
 
-  /// Also below verdict_feature_level, where the other nodes are not told of it.
   NodeVerdict verdict() const { return verdict_; }
   /// As far as this node knows, by pings or by a witness; this node too.
   std::map<NodeId, NodeVerdict> sick_nodes() const;

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "engine/cluster/test_commands.h"
+
 namespace asterism {
 namespace voters_test {
 
@@ -27,6 +29,7 @@ struct Voters {
       (i <= max_voters ? now.voters : now.learners).push_back(NodeId{i});
     }
     apply(ClusterState::bootstrap_command(first, 2));
+    apply(ClusterState::raise_level_command(newest_feature_level));
   }
   static NodeInfo info(uint32_t id) {
     NodeInfo node;
@@ -54,7 +57,7 @@ struct Voters {
 TEST(Voters, ANodeThatJoinsLearnsAndVotesOnceItIsAMemberAndHasTheLog) {
   Voters group(3);
   EXPECT_FALSE(group.next());
-  group.apply(ClusterState::add_node_command(Voters::info(4)));
+  group.apply(add_node_command(Voters::info(4)));
   group.step();
   EXPECT_EQ(group.now.learners, ids({4}));
   EXPECT_FALSE(group.next()) << "it is no member yet";
@@ -71,7 +74,7 @@ TEST(Voters, ANodeThatLeftGoesAndALearnerTakesItsVote) {
   Voters group(6);
   EXPECT_EQ(group.now.learners, ids({6}));
   EXPECT_FALSE(group.next());
-  group.apply(ClusterState::remove_node_command(NodeId{2}));
+  group.apply(remove_node_command(NodeId{2}));
   EXPECT_FALSE(group.next());
   group.may_go = false;
   group.apply(ClusterState::ready_command(NodeId{2}));
@@ -110,7 +113,7 @@ TEST(Voters, NoVoteIsTakenAwayUnlessTheRestHasAMajority) {
 
 TEST(Voters, WhatIsOnItsWayIsNotDisturbed) {
   Voters group(3);
-  group.apply(ClusterState::add_node_command(Voters::info(4)));
+  group.apply(add_node_command(Voters::info(4)));
   group.now.voters_outgoing = ids({1, 2});
   EXPECT_FALSE(group.next());
 }

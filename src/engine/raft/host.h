@@ -172,10 +172,7 @@ class Host final : public group::LocalGroups {
   void at_index(ShardId group, LogIndex index, std::weak_ptr<AtIndex> listener);
   /// Whether any group still makes good a lost disk. An essential group that this node only follows need not.
   bool recovering() const;
-  /// Records refer to kept logs only while this says so: earlier releases cannot read such records.
-  void allow_references(std::function<bool()> allowed) { references_allowed_ = std::move(allowed); }
-  /// Of two nodes for which this is true, one gets the bulk of both, and forwards it (host_forwarding.cc). Earlier
-  /// releases cannot do that.
+  /// Of two nodes for which this is true, one gets the bulk of both, and forwards it (host_forwarding.cc).
   void forward_among(std::function<bool(NodeId, NodeId)> are_far_neighbours) {
     are_far_neighbours_ = std::move(are_far_neighbours);
   }
@@ -283,7 +280,6 @@ class Host final : public group::LocalGroups {
   std::map<std::pair<NodeId, bool>, BufferWriter> outgoing_;  // batches of this turn; true: of heartbeats
   std::multimap<std::pair<ShardId, LogIndex>, std::weak_ptr<AtIndex>> at_index_;
   std::function<void(ShardId)> on_change_, on_damage_;
-  std::function<bool()> references_allowed_;
   std::function<bool(NodeId, NodeId)> are_far_neighbours_ = [](NodeId, NodeId) { return false; };
   std::deque<Append> backlog_;              // what the write-ahead log had no room for, in order
   std::map<ShardId, Message> held_chunks_;  // of copies, for which the store has no room yet

@@ -130,7 +130,7 @@ struct Host::Group {
   /// Whether the name of the map should replace the blob, which takes memory.
   bool has_obsolete_blob() const;
   /// Errors: corrupt, io.
-  Result<Bytes> make_snapshot() const;
+  Bytes make_snapshot() const;
   /// Replaces the machine's state. Errors: corrupt, io.
   Status restore(BytesView snapshot, LogIndex index);
   Status import_blob(BytesView blob, LogIndex index);

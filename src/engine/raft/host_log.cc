@@ -56,7 +56,7 @@ void Host::write(Group& group, Write write) {
 bool Host::is_worth_a_reference(const Write& write) const {
   uint64_t bytes = 0;
   for (const Entry& entry : write.entries) bytes += entry.bytes().size();
-  return bytes >= options_.referenced_bytes_min && references_allowed_ && references_allowed_();
+  return bytes >= options_.referenced_bytes_min;
 }
 
 /// The record follows the sync, so a reference without its entry is damage and never a torn write.
@@ -220,9 +220,7 @@ void Host::take_snapshot(Group& group) {
   if (group.raft->has_output()) touch(group);
   group.work_since_snapshot = {};
   KeptLog* kept = group.machine.kept_log();
-  Result<Bytes> made = group.make_snapshot();
-  if (!made) return stop(made.error());
-  const Payload data = make_payload(std::move(*made));
+  const Payload data = make_payload(group.make_snapshot());
   if (kept == nullptr && group.is_blob(*data)) {
     group.log->compact(std::move(meta), data);
     return write_base(group);

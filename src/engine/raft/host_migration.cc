@@ -1,4 +1,4 @@
-// How a host converts between blobs and the stored map of a group::MigratingMachine.
+// How a host converts a blob into the stored map of a group::MigratingMachine.
 #include "engine/base/assert.h"
 #include "engine/group/stored_map_key.h"
 #include "engine/raft/host_group.h"
@@ -21,15 +21,11 @@ bool Host::Group::has_blob() const { return log->snapshot_data() && is_blob(*log
 
 bool Host::Group::rebuilds_map() const { return migrating != nullptr && (!log->snapshot_data() || has_blob()); }
 
-bool Host::Group::has_obsolete_blob() const { return migrating != nullptr && has_blob() && !migrating->needs_blobs(); }
+bool Host::Group::has_obsolete_blob() const { return migrating != nullptr && has_blob(); }
 
-Result<Bytes> Host::Group::make_snapshot() const {
+Bytes Host::Group::make_snapshot() const {
   const StoredMap* map = machine.stored_map();
-  if (map == nullptr) return machine.snapshot();
-  // A map that a snapshot names may be ahead of the applied entries, so no blob can be made of it.
-  if (!rebuilds_map() || !migrating->needs_blobs()) return map->name();
-  ASSERT(map->applied() == raft->applied_index());
-  return migrating->export_blob();
+  return map != nullptr ? map->name() : machine.snapshot();
 }
 
 Status Host::Group::restore(BytesView snapshot, LogIndex index) {

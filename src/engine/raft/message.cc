@@ -102,8 +102,7 @@ std::vector<Incarnation> get_lives(ByteReader& in) {
   return lives;
 }
 
-// A heartbeat's reply has its pace, less one, in the bits of `force` and `quiesce`. Earlier versions ignore those
-// there.
+// A heartbeat's reply has its pace, less one, in the bits of `force` and `quiesce`.
 constexpr uint8_t pace_flags = flag_force | flag_quiesce, pace_shift = 1;
 
 uint8_t flags_of(const Message& m) {
