@@ -6,13 +6,12 @@
 
 #include "front/access/access.pb.h"
 #include "front/access/all_chain_users.h"
+#include "front/access/replay.h"
 #include "front/access/resource_pattern.h"
 
 namespace asterism {
 namespace {
 
-/// Verifiers have the keys of a password after SASLprep.
-constexpr FeatureLevel prepared_keys_feature_level = 19;
 constexpr size_t resource_bytes_max = 1024;
 constexpr uint32_t requests_per_second_most = 1'000'000'000;
 constexpr size_t options_max = 100, option_bytes_max = 1024;
@@ -155,28 +154,6 @@ void apply_to(Role& role, const access::AccessCommand::ChangeVerifiers& change) 
   }
 }
 
-/// Nodes of earlier releases ignore the field, and all nodes must apply a command alike.
-void drop_other_password(access::AccessCommand& command) {
-  if (command.has_create()) command.mutable_create()->clear_other_password();
-  if (command.has_found()) command.mutable_found()->clear_other_password();
-  if (command.has_alter()) command.mutable_alter()->clear_other_password();
-}
-
-/// For the same reason.
-void drop_prepared_keys(access::AccessCommand& command) {
-  const auto drop = [](access::Verifier& verifier) {
-    verifier.clear_prepared_stored_key();
-    verifier.clear_prepared_server_key();
-  };
-  const auto drop_both = [&](auto& role) {
-    if (role.has_password()) drop(*role.mutable_password());
-    if (role.has_other_password()) drop(*role.mutable_other_password());
-  };
-  if (command.has_create()) drop_both(*command.mutable_create());
-  if (command.has_found()) drop_both(*command.mutable_found());
-  if (command.has_alter()) drop_both(*command.mutable_alter());
-}
-
 void add_grants(Rights& rights, const Grants& grants) {
   for (const auto& [resource, permissions] : grants) {
     rights.grants[resource].add(permissions);
@@ -227,12 +204,6 @@ bool Rights::allow(Permission permission, std::string_view resource) const {
 
 Grants AccessState::default_grants_to_everyone() { return {{std::string(group_resources), {Permission::read}}}; }
 
-Status AccessState::check_acl_level() const {
-  if (!level_ || level_() >= acl_feature_level) return {};
-  return fail(ErrorCode::unsupported, "this needs feature level {}, and the cluster is at {}: upgrade all nodes",
-              acl_feature_level, level_());
-}
-
 void Principal::refresh() const {
   rights_ = state_->rights(role_);
   version_ = state_->version();
@@ -282,8 +253,7 @@ Status AccessState::change(BytesView command) {
   access::AccessCommand parsed;
   if (!parsed.ParseFromArray(command.data(), static_cast<int>(command.size())))
     return fail(ErrorCode::invalid_argument, "malformed access command");
-  if (!check_acl_level()) drop_other_password(parsed);
-  if (level_ && level_() < prepared_keys_feature_level) drop_prepared_keys(parsed);
+  if (level_) TRY_STATUS(access::reduce_to_level(parsed, level_()));
   const bool keeps_chains_open = roles_.empty() && !parsed.guards_chains();
   switch (parsed.command_case()) {
     case access::AccessCommand::kCreate:
@@ -314,13 +284,11 @@ Status AccessState::change(BytesView command) {
       return {};
     }
     case access::AccessCommand::kChangeGrants: {
-      TRY_STATUS(check_acl_level());
       if (!parsed.change_grants().has_role()) return apply_to(everyone_, parsed.change_grants());
       TRY(Role * role, find(parsed.change_grants().role()));
       return apply_to(role->grants, parsed.change_grants());
     }
     case access::AccessCommand::kChangeVerifiers: {
-      TRY_STATUS(check_acl_level());
       TRY(Role * role, find(parsed.change_verifiers().role()));
       apply_to(*role, parsed.change_verifiers());
       return {};

@@ -17,9 +17,6 @@
 
 namespace asterism {
 
-/// The commands `change_grants` and `change_verifiers`, and verifiers of SHA-512.
-inline constexpr FeatureLevel acl_feature_level = 12;
-
 /// By resource.
 using Grants = std::map<std::string, PermissionSet>;
 
@@ -82,7 +79,7 @@ class AccessState final : public MetadataSection {
   const Role* role(std::string_view name) const;
   /// What every role has. They are default_grants_to_everyone() until an operator changes them.
   const Grants& grants_to_everyone() const { return everyone_; }
-  /// `read` on all consumer groups, which earlier releases did not guard.
+  /// `read` on all consumer groups.
   static Grants default_grants_to_everyone();
   /// Of a role that does not exist: none. Kept until the next change, so that asking again costs a lookup.
   RightsPtr rights(std::string_view role) const;
@@ -96,8 +93,6 @@ class AccessState final : public MetadataSection {
   bool has_resources(std::string_view root) const { return service_resources_.contains(root); }
   /// Where the cluster's active level is read; before anything is applied. Without it the level is the newest.
   void follow_level(std::function<FeatureLevel()> level) { level_ = std::move(level); }
-  /// Errors: unsupported below acl_feature_level.
-  Status check_acl_level() const;
 
   // Encoded commands for MetadataService::propose. Outcomes: already_exists, not_found, invalid_argument, too_large.
   static Bytes create(const Role& role);
@@ -108,10 +103,10 @@ class AccessState final : public MetadataSection {
   static Bytes leave(const std::string& role, const std::string& member);
   static Bytes permit(const std::string& role, const std::string& resource, PermissionSet permissions);
   static Bytes forbid(const std::string& role, const std::string& resource, PermissionSet permissions);
-  /// Revokes, then grants, all or nothing. No role: everyone. Unsupported below acl_feature_level.
+  /// Revokes, then grants, all or nothing. No role: everyone.
   static Bytes change_grants(const std::optional<std::string>& role, const Grants& revoked, const Grants& granted);
   /// Removes and sets verifiers, and keeps that of a hash which is not named. The last one that is set becomes
-  /// Role::password, and a role's first one lets it log in. Unsupported below acl_feature_level.
+  /// Role::password, and a role's first one lets it log in.
   static Bytes change_verifiers(const std::string& role, const std::vector<ScramHash>& removed,
                                 const std::vector<PasswordVerifier>& set);
   /// Drops all grants on a resource that is gone, and on everything below it.

@@ -250,18 +250,5 @@ TEST_F(AccessTest, TheVerifierThatWasSetLastChecksPasswords) {
   EXPECT_EQ(state.role("ada")->verifier(ScramHash::sha512), nullptr);
 }
 
-TEST_F(AccessTest, ALowerLevelStoresNothingNew) {
-  state.follow_level([] { return acl_feature_level - 1; });
-  make("ada");
-  const auto pair = parse_verifiers(format_new_verifiers("new", "salt"));
-  ASSERT_TRUE(pair && pair->other_password);
-  EXPECT_EQ(
-      apply(AccessState::alter({.name = "ada", .password = pair->password, .other_password = pair->other_password})),
-      "");
-  EXPECT_EQ(state.role("ada")->verifier(ScramHash::sha512), nullptr);
-  EXPECT_EQ(apply(AccessState::change_verifiers("ada", {}, {*pair->other_password})), "unsupported");
-  EXPECT_EQ(apply(AccessState::change_grants({}, {{"groups", everything}}, {})), "unsupported");
-}
-
 }  // namespace access_test
 }  // namespace asterism

@@ -1,13 +1,9 @@
 // Passwords of which another system has handed over only a salted digest. Pure, and as slow as scram.h.
 #pragma once
 
-#include "engine/cluster/feature_level.h"
 #include "front/access/scram.h"
 
 namespace asterism {
-
-/// Nodes below it would refuse these passwords.
-inline constexpr FeatureLevel imported_passwords_feature_level = 18;
 
 /// `digest`: MD5, SHA-256 or SHA-512 of the salt followed by the password; its length tells which. The verifier serves
 /// only logins that send the password itself, and whoever knows the digest can use it for no other. `secret`: 32 random

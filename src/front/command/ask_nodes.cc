@@ -210,7 +210,7 @@ std::vector<std::string> broken_links(const std::vector<NodeAnswer>& answers) {
 
 bool reaches_majority(const boost::json::object& status) {
   const boost::json::value* majority = find_member(status, "metadata.majority");
-  return majority == nullptr || *majority == true;
+  return majority != nullptr && *majority == true;
 }
 
 /// Whether its process runs and talks to the other nodes, and does not listen for HTTP yet.
@@ -227,7 +227,6 @@ static bool has_name(const boost::json::object& change, std::string_view list, c
   return std::ranges::any_of(array_member(change, list), is_it);
 }
 
-/// Earlier releases name one node, and have no lists.
 static bool is_subject(const boost::json::object& change, const std::string& name) {
   return text_member(change, "node") == name || has_name(change, "nodes", name);
 }
@@ -284,9 +283,7 @@ Result<boost::json::object> ask_problems(const std::vector<NodeAnswer>& answers)
 
 Result<boost::json::object> ask_holdings(const std::vector<NodeAnswer>& answers) {
   std::vector<NodeAnswer> able = answers;
-  std::erase_if(able, [](const NodeAnswer& answer) {
-    return !answer.status || !answer.status->contains("leaderless") || answer.config.is_further();
-  });
+  std::erase_if(able, [](const NodeAnswer& answer) { return answer.config.is_further(); });
   return ask_freshest(able, "/holdings", is_server_chosen() ? StatusQuestion::remote_limit : 2s);
 }
 

@@ -59,9 +59,9 @@ void add_other_members(std::vector<NodeAnswer>& answers);
 /// Gives those other members that are up a status with `state`, `uptime_s` and `load`, which the freshest node fetches.
 /// A member keeps its error if that fails.
 void add_relayed_status(std::vector<NodeAnswer>& answers);
-/// The lists `errors` and `warnings` of the freshest node. Errors: those of ask_node(); internal from an older version.
+/// The lists `errors` and `warnings` of the freshest node. Errors: those of ask_node().
 Result<boost::json::object> ask_problems(const std::vector<NodeAnswer>& answers);
-/// GET /holdings of the freshest node among those whose release has that route. Errors: those of ask_node().
+/// GET /holdings of the freshest node. Errors: those of ask_node().
 Result<boost::json::object> ask_holdings(const std::vector<NodeAnswer>& answers);
 
 /// A node's state, from its own answer and the others'. up: it serves clients. draining, drained: it gets or is
@@ -92,7 +92,7 @@ std::optional<boost::json::object> change_under_way(const std::vector<NodeAnswer
 /// Whether the node, or the machine of that name, comes or goes by the change, or gets other tokens or more cores.
 bool is_about(const boost::json::object& change, const std::string& name);
 
-/// Whether the node of this status reaches most of the metadata's voters. True for versions that do not say.
+/// Whether the node of this status reaches most of the metadata's voters.
 bool reaches_majority(const boost::json::object& status);
 /// For each node that answers and calls others down that answer too: "db1 cannot reach db2, db3".
 std::vector<std::string> broken_links(const std::vector<NodeAnswer>& answers);

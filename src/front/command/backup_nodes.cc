@@ -26,8 +26,6 @@ Error refusal(const HttpResponse& response) {
       return {ErrorCode::overloaded, std::move(words)};
     case 503:
       return {ErrorCode::unavailable, std::move(words)};
-    case 404:
-      return {ErrorCode::corrupt, "it is of an earlier release: upgrade it first"};
     default:
       return {ErrorCode::corrupt, fmt::format("it answered {}: {}", response.status, words)};
   }

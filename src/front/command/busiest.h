@@ -7,7 +7,7 @@
 
 namespace asterism {
 
-/// The services in the freshest node's answer to GET /busiest. None if it does not answer, or is of an earlier release.
+/// The services in the freshest node's answer to GET /busiest. None if it does not answer.
 boost::json::array ask_busiest(const std::vector<NodeAnswer>& answers);
 /// Two lines for each service.
 std::vector<std::string> busiest_lines(const boost::json::array& services);

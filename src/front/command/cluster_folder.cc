@@ -52,7 +52,7 @@ Status apply_ports(NodeConfig& config, const ClusterOptions& options) {
     const bool chosen = given != options.service_ports.end();
     const bool with_setting = port.setting != nullptr && config.settings.is_set(*port.setting);
     const int number = offset + (chosen ? given->second : with_setting ? port.standard_with_setting : port.standard);
-    // Options that have turned a service off in an earlier release still do.
+    // An option that turns a service's first port off turns its added ports off too.
     const bool is_first = &port == &service.ports.front();
     const bool is_alone = port.is_added && !is_first && config.faces.at(service.ports.front().name).port == 0;
     const bool yields = !chosen && (number > UINT16_MAX || taken.contains(number) || is_alone);

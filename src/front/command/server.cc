@@ -178,8 +178,6 @@ Result<ServerView> ask_for_members(RealCore& core, const ServerAddress& server, 
   if (has_logins) {
     TRY(response, log_in_at_server(core, server, *peer));
   }
-  if (response.status == 404)
-    return fail(ErrorCode::unavailable, "it is no node, or its version serves commands only on its own machine");
   boost::json::error_code malformed;
   const boost::json::value status = boost::json::parse(response.body, malformed);
   if (response.status != 200 || !status.is_object())

@@ -245,7 +245,7 @@ Result<ServiceSettings> read_settings(TableReader& in) {
   return settings;
 }
 
-/// Older versions reject settings that they do not know, so defaults are left out.
+/// Defaults are left out, since the last release, and a program with fewer services, reject settings that they lack.
 std::string format_services(const NodeConfig& config) {
   std::string text;
   for (const auto& [service, port] : all_ports()) {
@@ -408,6 +408,9 @@ Status check_node_config(const NodeConfig& config) {
   if (config.memory_mib < least_memory_mib || config.memory_mib > most_memory_mib)
     return invalid(
         fmt::format("memory_mib {} must be from {} to {}", config.memory_mib, least_memory_mib, most_memory_mib));
+  if (is_below_floor(config.most_feature_level))
+    return invalid(fmt::format("most_feature_level {} is too low for this release: delete the line, or set it to {}",
+                               config.most_feature_level, floor_feature_level));
   if (!config.admin.empty() && !parse_verifiers(config.admin))
     return invalid("admin must be a password's verifier, as asterism up writes it");
   for (const ServiceSetting* setting : all_settings()) TRY_STATUS(config.settings.check(*setting));

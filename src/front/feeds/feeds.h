@@ -9,14 +9,11 @@
 #include <optional>
 
 #include "engine/base/result.h"
-#include "engine/cluster/feature_level.h"
 #include "engine/runtime/task.h"
 #include "front/feeds/changed_keys.h"
 
 namespace asterism {
 
-/// The RPCs of Watchers, and the commands of sinks.
-inline constexpr FeatureLevel feeds_feature_level = 18;
 /// A larger row of a source has a fault.
 inline constexpr size_t feed_row_bytes_max = 2 << 20;
 

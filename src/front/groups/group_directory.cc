@@ -1,6 +1,7 @@
 #include "front/groups/group_directory.h"
 
 #include "engine/runtime/timeout.h"
+#include "front/groups/replay.h"
 
 namespace asterism::group_set {
 
@@ -66,10 +67,6 @@ Task<Status> DirectorySection::create(uint32_t number, Instant deadline) {
   Semaphore& creating = creating_.try_emplace(number, 1).first->second;
   const Semaphore::Permit turn = co_await creating.acquire();
   if (ids_.contains(number)) co_return check_layout(own_layout_);
-  // Below the level the command itself fails, unless this node is merely behind.
-  (void)co_await member_.wait_for_level(options_.level, deadline);
-  const FeatureLevel of_later_numbers = options_.further > 0 ? splits_feature_level : node_groups_feature_level;
-  if (number >= options_.groups) CO_TRY_STATUS(co_await member_.wait_for_level(of_later_numbers, deadline));
   Create command;
   *command.mutable_layout() = own_layout_;
   command.set_number(number);
@@ -79,12 +76,11 @@ Task<Status> DirectorySection::create(uint32_t number, Instant deadline) {
 }
 
 Result<Bytes> DirectorySection::apply(uint64_t index, BytesView command) {
-  TRY_STATUS(member_.cluster.check_active(options_.level));
+  TRY_STATUS(group_replay::check_section(member_.cluster, options_.name));
   Create create;
   TRY_STATUS(parse(command, create));
   TRY_STATUS(check_layout(create.layout()));
   if (create.count() != 0) {
-    TRY_STATUS(member_.cluster.check_active(splits_feature_level));
     note_count(create.count());
     return Bytes{};
   }
@@ -117,7 +113,7 @@ Result<ShardId> DirectorySection::place(const Create& create, uint64_t index) {
 }
 
 Bytes DirectorySection::snapshot() const {
-  if (ids_.empty()) return {};  // versions without the service can read the metadata
+  if (ids_.empty()) return {};  // a program without the service can read the metadata
   Directory directory;
   *directory.mutable_layout() = stored_layout_;
   directory.set_count(count_);

@@ -33,7 +33,7 @@ Task<Result<Bytes>> commit_entry(Member& member, ShardId group, Bytes bytes, siz
   }
   Entry stamp;
   stamp.set_time_us(member.ports.clock.wall_now().us);
-  if (member.cluster.level() >= stamped_entries_feature_level) stamp.set_level(member.cluster.level());
+  stamp.set_level(member.cluster.level());
   stamp.AppendToString(&bytes);  // joined messages parse as one
   OneShot<group::Committed> proposal;
   CO_TRY_STATUS(member.local_groups.propose(group, Buffer(std::move(bytes)).slice(offset), proposal.sender()));

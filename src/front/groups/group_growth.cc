@@ -17,7 +17,7 @@ Growth::Growth(Member& member, const GroupSet::Options& options, DirectorySectio
 bool Growth::lacks_groups() const {
   const Splits& splits = directory_.splits();
   const uint32_t count = directory_.count();
-  if (count == splits.places() || member_.cluster.level() < splits_feature_level) return false;
+  if (count == splits.places()) return false;
   // A split that has begun ends, also if the cluster has shrunk.
   if (directory_.find(splits.number_of(count))) return true;
   if (count >= std::max(options_.groups_least, splits.count_for(member_.cluster.nodes().size()))) return false;
@@ -60,7 +60,6 @@ Task<Status> Growth::spread(Instant deadline) {
 
 Task<Status> Growth::grow_to(uint32_t count, Instant deadline) {
   ASSERT(count <= directory_.splits().places());
-  if (directory_.count() < count) CO_TRY_STATUS(co_await member_.wait_for_level(splits_feature_level, deadline));
   while (directory_.count() < count) {
     const Status added = co_await add_group(directory_.count(), deadline);
     if (!added && member_.ports.executor.now() >= deadline) co_return added;

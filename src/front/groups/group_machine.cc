@@ -5,6 +5,7 @@
 #include "engine/base/work.h"
 #include "engine/cluster/defects.h"
 #include "front/groups/group_set_format.h"
+#include "front/groups/replay.h"
 #include "front/groups/split_defects.h"
 
 namespace asterism {
@@ -33,7 +34,7 @@ Result<Bytes> GroupMachine::apply(const group::Entry& entry) {
   TRY(const auto parsed, group_set::EntryView::in(entry.bytes()));
   applying_ = {.index = entry.index.value,
                .time = {parsed.other.time_us()},
-               .level = std::max(parsed.other.level(), stamped_entries_feature_level - 1),
+               .level = group_replay::level_of_entry(parsed.other.level()),
                .is_delivery = parsed.other.has_delivery()};
   Result<Bytes> reply = apply_parsed(parsed);
   if (Status ended = end_entry(); !ended) reply = fail(ended.error());

@@ -64,7 +64,7 @@ GroupSet::GroupSet(Member& member, Options options, MakeMachine make) {
   ASSERT(options.groups > 0 && options.groups <= group_set::groups_max && options.splitting <= options.groups);
   ASSERT(options.further == 0 || (options.splitting == 0 && !options.has_node_groups));
   ASSERT(!options.name.empty() && !options.name.contains('/'));
-  ASSERT(options.rpc_method != 0 && options.level >= group_set_feature_level);
+  ASSERT(options.rpc_method != 0);
   parts_ = std::make_unique<Parts>(member, std::move(options), std::move(make));
 }
 

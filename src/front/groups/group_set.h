@@ -8,11 +8,6 @@
 
 namespace asterism {
 
-/// The section, the entries and the RPC of group_set.proto.
-inline constexpr FeatureLevel group_set_feature_level = 9;
-/// Groups with one replica on a chosen node.
-inline constexpr FeatureLevel node_groups_feature_level = 14;
-
 /// Groups are named by their numbers, from 0. Made between Member::open() and Member::start(), and destroyed after
 /// Member::stop() and after the tasks that it has returned. Used by one core.
 class GroupSet {
@@ -31,14 +26,12 @@ class GroupSet {
     uint32_t groups = 0;
     /// One of the service's own range: see "Adding a service" in docs/internals/architecture.md.
     RpcMethod rpc_method = 0;
-    /// No group is created below this level. A new service adds one, since older versions lack its section.
-    FeatureLevel level = group_set_feature_level;
     /// See group_on().
     bool has_node_groups = false;
     /// So many of the groups, the last ones, split as the cluster grows (docs/internals/group-splits.md).
     uint32_t splitting = 0;
-    /// So many numbers follow `groups`. No key belongs to them: the service chooses them, from splits_feature_level on.
-    /// Not together with the two options above.
+    /// So many numbers follow `groups`. No key belongs to them: the service chooses them. Not together with the two
+    /// options above.
     uint32_t further = 0;
 
     /// Once one of these is in use, they split until count() is at least this.

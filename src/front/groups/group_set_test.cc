@@ -6,6 +6,7 @@
 #include <sstream>
 
 #include "engine/cluster/defects.h"
+#include "engine/cluster/test_commands.h"
 #include "engine/cluster/test_member.h"
 #include "engine/runtime/sim/sim_network.h"
 #include "engine/runtime/test_cancel.h"
@@ -210,12 +211,12 @@ struct Cluster {
 };
 
 TEST(GroupSet, AnEntryKeepsTheLevelAtWhichItWasProposed) {
-  Cluster cluster({.level = 16});
+  Cluster cluster({.level = floor_feature_level});
   ASSERT_TRUE(cluster.tell(0, 1, "level"));
   cluster.shape.level = newest_feature_level;
   cluster.restart_all();
   ASSERT_TRUE(cluster.tell(0, 1, "level"));
-  const Words levels{"17", std::to_string(newest_feature_level)};
+  const Words levels{std::to_string(floor_feature_level), std::to_string(newest_feature_level)};
   EXPECT_EQ(cluster.words(1), levels);
   // The replicas apply both entries again, now at the newest level.
   cluster.restart_all();
@@ -476,13 +477,9 @@ TEST(GroupSet, VerifyFindsAReplicaThatDiffers) {
   EXPECT_EQ(cluster.verify().size(), 1u);
 }
 
-TEST(GroupSet, IsRefusedBelowItsFeatureLevelAndWithAnotherNumberOfGroups) {
-  Cluster old({.level = group_set_feature_level - 1});
-  EXPECT_EQ(old.tell(0, 0, "say early").error().code, ErrorCode::unsupported);
-  EXPECT_TRUE(old.node(0).cluster.groups().all().empty());
-  EXPECT_FALSE(old.node(0).metadata.snapshot().contains("journals"));
-
+TEST(GroupSet, IsRefusedWithAnotherNumberOfGroups) {
   Cluster cluster;
+  EXPECT_FALSE(cluster.node(0).metadata.snapshot().contains("journals"));
   ASSERT_TRUE(cluster.tell(0, 0, "say first"));
   const Bytes snapshot = cluster.node(0).metadata.snapshot();
   ASSERT_TRUE(cluster.node(0).metadata.restore(snapshot));
@@ -695,7 +692,7 @@ TEST(GroupSet, QueriesSessionsAndTimersSurviveAMove) {
   for (int i = 0; i < 60; ++i) ASSERT_TRUE(cluster.tell(asker, 0, "cancel " + Bytes(500, 'x')));
   ASSERT_TRUE(cluster.tell(asker, 0, "after 20000 timer pass 1 pass 0 say rung"));
   const auto waiting = cluster.start_waiting(asker, 0, "rung");
-  const Bytes removal = ClusterState::remove_node_command(cluster.node(leaves).id);
+  const Bytes removal = remove_node_command(cluster.node(leaves).id);
   MetadataService& metadata = cluster.node(asker).metadata;
   ASSERT_TRUE(
       cluster.finish(cluster.start(asker, metadata.propose(ClusterState::section_name, removal, cluster.in(asker)))));

@@ -3,6 +3,7 @@
 #include "engine/group/frozen_map.h"
 #include "engine/runtime/io.h"
 #include "engine/runtime/timeout.h"
+#include "front/groups/replay.h"
 
 namespace asterism {
 
@@ -45,8 +46,6 @@ Task<void> ServiceGroup::make_folder() {
 
 Task<Status> ServiceGroup::create(Instant deadline) {
   if (id_) co_return Status{};
-  // Below the level the command itself fails, unless this node is merely behind.
-  (void)co_await member_.wait_for_level(options_.level, deadline);
   Bytes command = options_.create_command;
   for (const NodeId node : member_.down_for_placement()) ByteWriter(command).varint(node.value);
   CO_TRY_STATUS(co_await member_.metadata.propose(options_.section, command, deadline));
@@ -78,7 +77,6 @@ Task<Result<std::unique_ptr<FrozenMap>>> ServiceGroup::freeze() {
 
 Task<Result<Bytes>> ServiceGroup::propose_restore(group::RestoreCommand command) {
   const Instant deadline = member_.ports.executor.now() + backup_step_limit;
-  CO_TRY_STATUS(co_await member_.wait_for_level(restore_feature_level, deadline));
   const group::CommandId id{.high = member_.ports.random.next(), .low = group::RestoreCommand::id_mark};
   co_return co_await propose(command.encode(), deadline, id);
 }
@@ -108,7 +106,7 @@ Task<Status> ServiceGroup::replace_map(std::function<Task<Result<Pairs>>()> next
 Result<Bytes> ServiceGroup::apply(uint64_t index, BytesView command) {
   if (!command.starts_with(options_.create_command))
     return fail(ErrorCode::unsupported, "unknown command to section {}", options_.section);
-  TRY_STATUS(member_.cluster.check_active(options_.level));
+  TRY_STATUS(group_replay::check_section(member_.cluster, options_.section));
   std::vector<NodeId> down;
   for (ByteReader in(command.substr(options_.create_command.size())); !in.at_end();)
     down.push_back(NodeId{static_cast<uint32_t>(in.varint())});
@@ -117,9 +115,7 @@ Result<Bytes> ServiceGroup::apply(uint64_t index, BytesView command) {
 }
 
 Bytes ServiceGroup::snapshot() const {
-  // Nodes of an earlier release read a snapshot only if the sections that they lack are empty. Released ones never are.
-  constexpr FeatureLevel first_quiet_level = 18;
-  if (!id_ && options_.level >= first_quiet_level) return {};
+  if (!id_ && group_replay::omits_unused_group(options_.section)) return {};
   Bytes bytes = options_.snapshot_prefix;
   ByteWriter(bytes).varint(id_.value);
   return bytes;
@@ -127,7 +123,7 @@ Bytes ServiceGroup::snapshot() const {
 
 Status ServiceGroup::restore(BytesView snapshot) {
   id_ = {};
-  if (snapshot.empty()) return {};  // written by a version without this service
+  if (snapshot.empty()) return {};
   const bool known = snapshot.starts_with(options_.snapshot_prefix);
   ByteReader in(known ? snapshot.substr(options_.snapshot_prefix.size()) : BytesView());
   id_ = ShardId{in.varint()};

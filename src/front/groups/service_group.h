@@ -19,8 +19,6 @@ class ServiceGroup final : public MetadataSection {
     std::string scope;
     /// Made on the disk of each node that has a replica: see ServiceDescriptor::data_folder.
     std::string folder;
-    /// The group is not created below this level. A new service adds one, since older versions lack its section.
-    FeatureLevel level = groups_feature_level;
     /// The section's one command, and the bytes that precede the group's id in its snapshots.
     Bytes create_command = "\1", snapshot_prefix = "\1";
   };

@@ -49,16 +49,14 @@ struct Texts final : group::StoredMachine {
 struct Node final : TestMember {
   std::optional<ServiceGroup> group;
 
-  static MemberSetup small(FeatureLevel level) {
-    MemberSetup chosen{{.supported_level = level}};
+  static MemberSetup small() {
+    MemberSetup chosen;
     chosen.raft.snapshot_after_bytes = 20'000;
     chosen.raft.snapshot_chunk_bytes = 5000;
     chosen.state.memtable_bytes = chosen.wal.segment_bytes = 64 << 10;
     return chosen;
   }
-  explicit Node(sim::Machine& m, FeatureLevel level = newest_feature_level) : TestMember(m, {}, small(level)) {
-    boot(run());
-  }
+  explicit Node(sim::Machine& m) : TestMember(m, {}, small()) { boot(run()); }
   ~Node() override { halt(); }
   Task<Status> run() {
     CO_TRY_STATUS(co_await open());
@@ -74,9 +72,9 @@ struct Node final : TestMember {
 struct Cluster {
   sim::Simulation simulation;
 
-  explicit Cluster(uint64_t seed = 1, FeatureLevel level = newest_feature_level) : simulation(seed) {
+  explicit Cluster(uint64_t seed = 1) : simulation(seed) {
     for (size_t i = 0; i < machines; ++i)
-      simulation.add_machine({}).set_process([level](sim::Machine& m) { return std::make_unique<Node>(m, level); });
+      simulation.add_machine({}).set_process([](sim::Machine& m) { return std::make_unique<Node>(m); });
     for (size_t i = 0; i < machines; ++i) machine(i).start();
     EXPECT_TRUE(simulation.run_until([&] { return runs(0) && runs(1) && runs(2); }, 60s));
   }
@@ -192,13 +190,6 @@ TEST(ServiceGroup, ACommandIsNotRetriedOnceItsOutcomeIsForgotten) {
   ASSERT_FALSE(outcome);
   EXPECT_TRUE(outcome.error().message.contains("outcome of the command is unknown")) << outcome.error().message;
   EXPECT_TRUE(cluster.tell(asker, "next"));
-}
-
-TEST(ServiceGroup, IsNotCreatedBelowItsFeatureLevel) {
-  Cluster cluster(1, groups_feature_level - 1);
-  EXPECT_EQ(cluster.tell(0, "early").error().code, ErrorCode::unsupported);
-  EXPECT_FALSE(cluster.node(0).group->apply(99, "\1"));
-  EXPECT_FALSE(cluster.node(0).group->id());
 }
 
 TEST(ServiceGroup, ItsSectionKeepsTheReleasedFormat) {

@@ -5,11 +5,7 @@
 #include <cstdint>
 #include <optional>
 
-#include "engine/cluster/feature_level.h"
-
 namespace asterism::group_set {
-
-inline constexpr FeatureLevel splits_feature_level = 19;
 
 /// Linear hashing. Every key has a **place**. The groups that split have **indexes** from 0 to their **count**, and are
 /// added in that order. A group's **depth** says how often its share was halved: it owns the places that leave its

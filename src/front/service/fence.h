@@ -5,14 +5,9 @@
 #include <string>
 
 #include "engine/base/result.h"
-#include "engine/cluster/feature_level.h"
 #include "engine/runtime/task.h"
 
 namespace asterism {
-
-/// The field `fence` of a step of the files' namespace, and the log's RPC `partition_fenced_append`. Below this level
-/// writes are not fenced.
-inline constexpr FeatureLevel fences_feature_level = 13;
 
 /// A write fails with wrong_epoch once the partition, or the files' namespace, has taken a write of the same writer
 /// with a higher epoch.
