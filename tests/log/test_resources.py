@@ -9,7 +9,7 @@ import pytest
 from kafka.record.default_records import DefaultRecordBatchBuilder
 
 from applications import app, deploy
-from cluster import Cluster, metric_sum, own_status, resident_mb, wait_until
+from cluster import Cluster, metric_sum, resident_mb, wait_until
 from emergency import Topic, brokers, must, segments, send, size_of
 from kafka_clients import ask, bootstrap, text
 
@@ -62,7 +62,7 @@ def test_an_application_is_stopped_while_it_waits_to_append(tmp_path):
 
 
 def test_offsets_beyond_what_a_coordinator_could_hold_in_memory_survive_a_kill(tmp_path):
-    """64 MiB: twice the limit below feature level 9."""
+    """64 MiB of offsets."""
     partitions = 512
 
     def offsets_of(group):
@@ -83,7 +83,6 @@ def test_offsets_beyond_what_a_coordinator_could_hold_in_memory_survive_a_kill(t
 
     with Cluster(tmp_path / "data") as cluster:
         must(cluster, "topic", "create", "wide", "--partitions", partitions, "--replicas", 1)
-        wait_until(lambda: all(own_status(node)["feature_level"]["active"] >= 9 for node in cluster.nodes), 20, "level 9")
         for group in CROWDED_GROUPS:
             commit(group)
         cluster.kill_all()

@@ -3,7 +3,6 @@ tests/extra/test_share_consumers.py runs real ones."""
 
 import collections
 import json
-import shutil
 import socket
 import struct
 import urllib.request
@@ -12,7 +11,7 @@ import confluent_kafka
 
 from cluster import OTHER_PORT_OFFSET, Cluster, command, metric_sum, wait_until
 from kafka_clients import SASL_AUTHENTICATE, SASL_HANDSHAKE, Confluent, ask, bootstrap, text
-from test_assigned_groups import (END, INCREMENTAL_ALTER_CONFIGS, LOADING, NOT_COORDINATOR, TOPIC_FORBIDDEN, UNSUPPORTED_VERSION,
+from test_assigned_groups import (END, INCREMENTAL_ALTER_CONFIGS, LOADING, NOT_COORDINATOR, TOPIC_FORBIDDEN,
                                   Reader, array, ask_coordinator, compact, coordinator, int32, login_at, rows)
 
 HEARTBEAT, FETCH, ACKNOWLEDGE = 76, 78, 79
@@ -185,25 +184,6 @@ def test_a_member_needs_select_on_the_group_and_the_topic(tmp_path):
         assert member.fetch(1) == {0: 1}
         user("revoke", "*", "select", "--on", "all groups")
         assert member.try_fetch(1) == (GROUP_FORBIDDEN, {})
-
-
-def test_share_groups_wait_for_their_feature_level(tmp_path):
-    with Cluster(tmp_path / "data", nodes=1) as cluster:
-        cluster.end()
-        settings = cluster.data / "n1" / "node.toml"
-        newest = settings.read_text()
-        shutil.rmtree(settings.parent)  # as a cluster that an older version founds
-        settings.parent.mkdir()
-        settings.write_text("most_feature_level = 17\n" + newest)
-        cluster.begin()
-        member = Sharer(cluster, "early", "a", "t")
-        assert member.heartbeat() == UNSUPPORTED_VERSION
-        member.topic_id = bytes(16)
-        assert member.try_fetch(1) == (UNSUPPORTED_VERSION, {})
-        cluster.end()
-        settings.write_text(newest)
-        cluster.begin()
-        wait_until(lambda: member.heartbeat() == 0, 20, "level 18")
 
 
 def test_commands_console_and_backups(cluster, tmp_path):

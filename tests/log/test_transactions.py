@@ -3,7 +3,6 @@ aborted record."""
 
 import json
 import os
-import shutil
 import threading
 
 import confluent_kafka
@@ -199,23 +198,3 @@ def test_open_transactions_outlive_all_nodes_until_they_are_fenced_or_time_out(t
             with pytest.raises(KafkaException) as refused:
                 producers[name].commit_transaction(20)
             assert refused.value.args[0].code() == KafkaError._FENCED
-
-
-def test_transactions_wait_for_their_feature_level(tmp_path):
-    with Cluster(tmp_path / "data", nodes=1) as cluster:
-        cluster.end()
-        settings = cluster.data / "n1" / "node.toml"
-        newest = settings.read_text()
-        shutil.rmtree(settings.parent)  # as a cluster that an older version founds
-        settings.parent.mkdir()
-        settings.write_text("most_feature_level = 11\n" + newest)
-        cluster.begin()
-        with pytest.raises(KafkaException, match="feature level 12"):
-            transactional(cluster, "early")
-        cluster.end()
-        settings.write_text(newest)
-        cluster.begin()
-        producer = transactional(cluster, "early")
-        write(producer, "t", "one")
-        producer.commit_transaction(20)
-        assert run(cluster, "consume", "t") == "one\n"

@@ -50,7 +50,7 @@ enum class LogError : uint8_t {
   member_replaced,  // another member has its instance id
   wrong_generation,
   rebalancing,
-  protocol_unsupported,  // by the cluster's feature level, or by the request's version
+  protocol_unsupported,  // by the request's version
   invalid_heartbeat,
   invalid_pattern,
   unsupported_assignor,
@@ -61,7 +61,7 @@ enum class LogError : uint8_t {
   // Committed offsets.
   unknown_partition,
   offset_metadata_too_large,
-  offset_rejected,  // the group or its coordinator is full, or older nodes could not store it
+  offset_rejected,  // the group or its coordinator is full
   topic_subscribed,
   unstable_offset,  // a transaction that has not ended may change it
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "services/log/topics.pb.h"
+#include "services/log/topics_replay.h"
 
 namespace asterism::log {
 
@@ -125,7 +126,6 @@ SettingValues Topics::settings_of_group(const std::string& name) const {
 }
 
 Status Topics::configure_group_now(const std::string& name, SettingValues values) {
-  TRY_STATUS(cluster_.check_active(group_settings_feature_level));
   if (!values.empty() && !group_settings_.contains(name) && group_settings_.size() >= configured_groups_max)
     return fail(ErrorCode::invalid_argument, "At most {} groups have settings", configured_groups_max);
   group_settings_.erase(name);
@@ -142,7 +142,7 @@ Result<Bytes> Topics::apply(uint64_t index, BytesView bytes) {
   proto::Command command;
   if (!command.ParseFromArray(bytes.data(), static_cast<int>(bytes.size())))
     return fail(ErrorCode::invalid_argument, "malformed command to section log");
-  TRY_STATUS(cluster_.check_active(groups_feature_level));
+  TRY_STATUS(replay::check_command(command, cluster_));
   Placement placement{index, ids_from<NodeId>(command.down()), {}};
   for (const auto& replicas : command.assignments())
     placement.assignments.push_back(ids_from<NodeId>(replicas.nodes()));
@@ -166,7 +166,6 @@ Result<Bytes> Topics::apply(uint64_t index, BytesView bytes) {
       break;
     }
     case proto::Command::kKeepCopies: {
-      TRY_STATUS(cluster_.check_active(raise_copies_feature_level));
       std::set<std::string> scopes;
       for (const std::string& name : command.keep_copies().names())
         if (const Topic* topic = find(name)) scopes.insert(topic->scope());
@@ -174,7 +173,6 @@ Result<Bytes> Topics::apply(uint64_t index, BytesView bytes) {
       break;
     }
     case proto::Command::kSetThrottles:
-      TRY_STATUS(cluster_.check_active(assignments_feature_level));
       apply_throttles(command.set_throttles(), throttles_);
       break;
     case proto::Command::kConfigureGroup:
@@ -248,7 +246,6 @@ Status Topics::extend_now(const std::string& name, uint32_t partitions, const Pl
 }
 
 Status Topics::reassign_now(const std::vector<ShardId>& groups, const ReplicaLists& replicas) {
-  TRY_STATUS(cluster_.check_active(assignments_feature_level));
   TRY_STATUS(cluster_.check_may_reassign());
   if (groups.size() != replicas.size()) return fail(ErrorCode::invalid_argument, "each partition needs one assignment");
   for (size_t i = 0; i < groups.size(); ++i) {
@@ -260,7 +257,6 @@ Status Topics::reassign_now(const std::vector<ShardId>& groups, const ReplicaLis
 }
 
 Status Topics::raise_copies_now(const std::vector<std::string>& names, uint32_t copies) {
-  TRY_STATUS(cluster_.check_active(raise_copies_feature_level));
   TRY_STATUS(cluster_.check_may_reassign());
   if (copies < 1 || copies > copies_max)
     return fail(ErrorCode::invalid_argument, "a partition has 1 to {} replicas", copies_max);

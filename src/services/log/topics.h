@@ -22,19 +22,10 @@ inline constexpr std::string_view transactional_id_resources = "transactional_id
 /// What Kafka's ACLs call the cluster.
 inline constexpr std::string_view broker_resources = "brokers";
 
-/// Replicas that clients choose, for new partitions or old ones; throttles of brokers.
-inline constexpr FeatureLevel assignments_feature_level = 12;
-/// The commands `raise_copies` and `keep_copies`.
-inline constexpr FeatureLevel raise_copies_feature_level = 18;
-/// The command `configure_group`.
-inline constexpr FeatureLevel group_settings_feature_level = 18;
 /// The replicas of each of several partitions, the preferred leader first.
 using ReplicaLists = std::vector<std::vector<NodeId>>;
 
 using kafka::Uuid;
-
-/// The section "transactions", markers in partitions, and offsets that wait for their transaction.
-inline constexpr FeatureLevel transactions_feature_level = 12;
 
 struct Topic {
   std::string name;

@@ -75,8 +75,7 @@ class LogDemo final : public DemoPart {
     request.acks = -1;
     request.timeout_ms = answer_within_ms;
     request.topics.push_back({demo_name, {{static_cast<int32_t>(partition), {{BytesView(batch)}}}}});
-    CO_TRY(const auto response,
-           co_await log_->ask<kafka::ProduceResponse>(*leader, std::move(request), produce_version));
+    CO_TRY(const auto response, co_await log_->ask<kafka::ProduceResponse>(*leader, std::move(request)));
     for (const auto& topic : response.topics)
       for (const auto& answered : topic.partitions) CO_TRY_STATUS(check(answered.error));
     co_return Status();

@@ -8,8 +8,6 @@ namespace asterism {
 namespace {
 
 constexpr Duration coordinator_patience = 30s, coordinator_pause = 100ms;
-/// Of OffsetCommit and OffsetFetch: nodes of earlier releases serve no later one.
-constexpr int16_t offsets_version = 8;
 
 struct GroupOptions : LogAccessOptions {
   std::string group, topic, to;
@@ -46,13 +44,12 @@ kafka::Error first_error(const auto& response) {
 
 /// Asks again while the group gets another coordinator, so the request must be one that may be repeated.
 template <class Response, class Request>
-Task<Result<Response>> ask_coordinator(LogAccess& log, std::string group, Request request,
-                                       int16_t version = kafka::KafkaClient::newest) {
+Task<Result<Response>> ask_coordinator(LogAccess& log, std::string group, Request request) {
   const Executor& executor = co_await current_executor();
   const Instant give_up = executor.now() + coordinator_patience;
   while (true) {
     CO_TRY(const Address coordinator, co_await find_coordinator(log, group));
-    auto response = co_await log.ask<Response>(coordinator, request, version);
+    auto response = co_await log.ask<Response>(coordinator, request);
     const kafka::Error error = response ? first_error(*response) : kafka::Error::none;
     const bool has_moved =
         error == kafka::Error::not_coordinator || error == kafka::Error::coordinator_load_in_progress;
@@ -151,7 +148,7 @@ Task<Status> show_group(LogAccess& log, const GroupOptions& options) {
   kafka::OffsetFetchRequest request;
   request.groups.push_back({options.group, {}});
   CO_TRY(const auto response,
-         co_await ask_coordinator<kafka::OffsetFetchResponse>(log, options.group, std::move(request), offsets_version));
+         co_await ask_coordinator<kafka::OffsetFetchResponse>(log, options.group, std::move(request)));
   std::map<std::pair<std::string, int32_t>, int64_t> committed;
   for (const auto& [place, reader] : readers) committed[place] = -1;
   for (const auto& group : response.groups)
@@ -207,8 +204,7 @@ Task<Status> reset(LogAccess& log, const GroupOptions& options) {
     CO_TRY_STATUS(
         co_await ask_coordinator<kafka::AlterShareGroupOffsetsResponse>(log, options.group, std::move(alter)));
   } else {
-    CO_TRY_STATUS(
-        co_await ask_coordinator<kafka::OffsetCommitResponse>(log, options.group, std::move(request), offsets_version));
+    CO_TRY_STATUS(co_await ask_coordinator<kafka::OffsetCommitResponse>(log, options.group, std::move(request)));
   }
   print_line(options.json ? JsonLine().text("event", "group_reset").text("group", options.group).str()
                           : fmt::format("group {} goes on from there", printable(options.group)));

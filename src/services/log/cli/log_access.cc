@@ -17,8 +17,6 @@
 namespace asterism {
 
 constexpr Duration answer_limit = 30s, try_again_after = 100ms;
-/// Nodes of earlier releases serve no later one.
-constexpr int16_t list_offsets_version = 6;
 
 void add_access_options(CLI::App& command, LogAccessOptions& options) {
   add_data_option(command, options.data);
@@ -139,7 +137,7 @@ Task<Result<int64_t>> LogAccess::ask_for_offset(const Topic& topic, size_t parti
   kafka::ListOffsetsRequest request;
   request.topics.push_back({topic.name, {{static_cast<int32_t>(partition), -1, place.time}}});
   if (place.is_stable) request.isolation_level = kafka::read_committed;
-  CO_TRY(const auto response, co_await ask<kafka::ListOffsetsResponse>(*leader, request, list_offsets_version));
+  CO_TRY(const auto response, co_await ask<kafka::ListOffsetsResponse>(*leader, request));
   if (response.topics.size() != 1 || response.topics[0].partitions.size() != 1)
     co_return fail(ErrorCode::corrupt, "the log answered something else");
   CO_TRY_STATUS(check(response.topics[0].partitions[0].error));

@@ -23,9 +23,6 @@ struct LogAccessOptions {
 };
 void add_access_options(CLI::App& command, LogAccessOptions& options);
 
-/// The newest that nodes of earlier releases serve.
-inline constexpr int16_t produce_version = 9;
-
 /// Used by one core, which must outlive it, and so must the tasks of its calls.
 class LogAccess {
  public:

@@ -289,7 +289,7 @@ Task<Status> ProduceRun::send(size_t partition, std::vector<kafka::Record> recor
       request.acks = -1;
       request.timeout_ms = 10'000;
       request.topics.push_back({topic_.name, {{static_cast<int32_t>(partition), {{BytesView(batch)}}}}});
-      const auto response = co_await log_.ask<kafka::ProduceResponse>(*leader, std::move(request), produce_version);
+      const auto response = co_await log_.ask<kafka::ProduceResponse>(*leader, std::move(request));
       if (!response) why = fail(response.error());
       if (response && response->topics.size() == 1 && response->topics[0].partitions.size() == 1) {
         const kafka::Error error = response->topics[0].partitions[0].error;

@@ -80,7 +80,7 @@ Task<Result<json::object>> describe_partition(LogAccess& log, LogAccess::Topic& 
   CO_TRY(partition["end"], co_await log.find_offset(topic, index, {{}, kafka::latest_timestamp}));
   const kafka::DescribeProducersRequest request{.topics = {{topic.name, {static_cast<int32_t>(index)}}}};
   const auto response = co_await log.ask<kafka::DescribeProducersResponse>(leader, request);
-  // The leader may have changed, or run a release without this request.
+  // The leader may have changed.
   if (!response || response->topics.size() != 1 || response->topics[0].partitions.size() != 1) co_return partition;
   const auto& described = response->topics[0].partitions[0];
   if (described.error != kafka::Error::none) co_return partition;
@@ -167,9 +167,9 @@ struct ReplicateOptions {
 
 Task<Status> replicate(RealCore& core, const ReplicateOptions& options) {
   if (options.names.empty() && !options.all) co_return fail(ErrorCode::invalid_argument, "name topics, or give --all");
-  CO_TRY(RouteClient client, RouteClient::open(core, options.data,
-                                               {.absent = "the nodes serve no log, or are of an earlier release",
-                                                .stopped = no_node_runs(options.data)}));
+  CO_TRY(RouteClient client,
+         RouteClient::open(core, options.data,
+                           {.absent = "the nodes serve no log", .stopped = no_node_runs(options.data)}));
   RouteCall call{.path = "/log/replicate", .repeatable = true};
   call.body["names"] = json::array(options.names.begin(), options.names.end());
   call.body["all"] = options.all;

@@ -91,7 +91,6 @@ Task<Result<bool>> Compactor::compact(Partition& partition, const TopicSettings&
                        .now_ms = context_.clock.wall_now().us / 1000,
                        .expected_offsets = expected_offsets,
                        .key_table_bytes = 2 * third_of_memory(context_),
-                       .keeps_old_chunks = context_.member.cluster.level() >= stepwise_compaction_feature_level,
                        .seed = context_.random.next(),
                        .defects = context_.defects});
   for (bool has_switched = false;; has_switched = true) {

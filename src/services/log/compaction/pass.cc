@@ -98,7 +98,7 @@ Task<Status> CompactionPass::plan_steps(uint64_t surviving_bytes) {
   const uint64_t end = std::max(keys_end_, dirty_start_), offsets = end - dirty_start_;
   const uint64_t least_bytes = std::min<uint64_t>(step_bytes_least, options_.settings.segment_bytes);
   uint64_t parts = std::min(read_bytes_ / least_bytes, usual_parts);
-  if (options_.keeps_old_chunks) step_chunk_bytes_ = std::max(least_bytes, made_.bytes() / usual_parts);
+  step_chunk_bytes_ = std::max(least_bytes, made_.bytes() / usual_parts);
 
   // A copy that fills the disk would stop the producers, and free nothing.
   const uint64_t copy_bytes = made_.bytes() + surviving_bytes, spare_bytes = log_.reserve().spare_bytes();
@@ -110,9 +110,9 @@ Task<Status> CompactionPass::plan_steps(uint64_t surviving_bytes) {
     // A step has a part of both kinds, and leaves as much to the producers.
     constexpr uint64_t parts_of_room = 4;
     const uint64_t needed = stuck_bytes + parts_of_room * std::max(chunk_bytes_, copy_bytes / parts_max);
-    if (!options_.keeps_old_chunks || needed > spare_bytes)
+    if (needed > spare_bytes)
       co_return fail(ErrorCode::no_space, "the disk has no room for a copy of up to {} bytes",
-                     options_.keeps_old_chunks ? std::min(needed, copy_bytes) : copy_bytes);
+                     std::min(needed, copy_bytes));
     const uint64_t part_bytes = (spare_bytes - stuck_bytes) / parts_of_room;
     step_chunk_bytes_ = std::min(step_chunk_bytes_, part_bytes);
     step_room_bytes_ = 2 * part_bytes;

@@ -18,8 +18,6 @@ class CompactionPass {
     /// The offsets that producers are expected to write during the pass. They count as dirty already.
     uint64_t expected_offsets = 0;
     uint64_t key_table_bytes = 0;
-    /// A step may leave old chunks to later ones. Otherwise the first copies them all.
-    bool keeps_old_chunks = false;
     uint64_t seed = 0;
     Defects defects{};
   };
@@ -68,8 +66,8 @@ class CompactionPass {
   std::optional<KeyTable> keys_;
   std::optional<kafka::BatchPacker> packer_;
   bool is_due_ = false;
-  std::vector<uint64_t> step_ends_;         // of the dirty records of the steps to come, the next one last
-  uint64_t step_chunk_bytes_ = UINT64_MAX;  // of the old chunks of a step
+  std::vector<uint64_t> step_ends_;  // of the dirty records of the steps to come, the next one last
+  uint64_t step_chunk_bytes_ = 0;    // of the old chunks of a step
   uint64_t step_room_bytes_ = 0;
   std::vector<CompactedPrefix::Tombstones> kept_tombstones_;
   CompactedPrefix made_;

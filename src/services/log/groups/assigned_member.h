@@ -1,15 +1,10 @@
 // What is stored of the members of a group that the broker assigns.
 #pragma once
 
-#include "engine/cluster/feature_level.h"
 #include "services/log/groups/requests.h"
 
 namespace asterism::log {
 
-/// Records of AssignedMember, and changes that carry them.
-inline constexpr FeatureLevel assigned_groups_level = 12;
-/// Share groups: their records, changes and RPCs.
-inline constexpr FeatureLevel share_groups_level = 18;
 /// A share group is stored as one that the broker assigns with this assignor, which no consumer can choose.
 inline constexpr const char* share_assignor = "simple";
 

@@ -183,9 +183,8 @@ Task<LogError> Coordinator::propose(GroupChange change, std::function<LogError()
 /// How many more bytes may be stored: of offsets, or of ids and generations.
 Result<size_t> Coordinator::room(bool for_groups) const {
   TRY(const StoredGroups::Sizes sizes, stored_.sizes());
-  const size_t bytes_max = needs_blobs() ? blob_bytes_max : stored_bytes_max;
   const size_t group_bytes = static_cast<size_t>(sizes.group_bytes) + proposed_bytes_;
-  const size_t in_all = left_of(bytes_max, group_bytes + static_cast<size_t>(sizes.offset_bytes));
+  const size_t in_all = left_of(stored_bytes_max, group_bytes + static_cast<size_t>(sizes.offset_bytes));
   return for_groups ? std::min(in_all, left_of(groups_bytes_max, group_bytes)) : in_all;
 }
 
@@ -393,12 +392,6 @@ Task<SyncAnswer> Coordinator::sync(SyncRequest request) {
 }
 
 Task<MemberAnswer> Coordinator::heartbeat(MemberHeartbeat request, ConsumerGroup::Joining by) {
-  const FeatureLevel level = request.is_share ? share_groups_level : assigned_groups_level;
-  if (context_.member.cluster.level() < level)
-    co_return MemberAnswer{
-        .error = LogError::protocol_unsupported,
-        .reason = fmt::format("{} needs feature level {}.",
-                              request.is_share ? "A share group" : "group.protocol=consumer", level)};
   co_return co_await take_step<MemberAnswer>(request.group_id, heartbeats_, [&](LiveGroup& group, uint64_t ticket) {
     by.ticket = ticket;
     const bool is_unused = !group.is_share() && !group.has_members() && group.next_deadline() == Instant::never();

@@ -42,8 +42,6 @@ class Coordinator final : public group::MigratingMachine {
   static constexpr uint32_t count = 8;
   /// Limits of what it stores, as StoredGroups::Sizes counts. Beyond them, members and offsets are refused.
   static constexpr size_t stored_bytes_max = 1 << 30;
-  /// The same below groups_on_disk_level.
-  static constexpr size_t blob_bytes_max = 32 << 20;
   /// Of all ids and generations: one answer lists all groups.
   static constexpr size_t groups_bytes_max = 32 << 20;
   /// Of one group: one answer has all its offsets, and one entry deletes them.
@@ -65,8 +63,7 @@ class Coordinator final : public group::MigratingMachine {
   /// Completes when the leader of the generation has sent the assignments, and they are stored.
   Task<SyncAnswer> sync(SyncRequest request);
   Task<LogError> heartbeat(MemberClaim request);
-  /// Completes when what it answers is stored. Also: protocol_unsupported, below assigned_groups_level or
-  /// share_groups_level.
+  /// Completes when what it answers is stored.
   Task<MemberAnswer> heartbeat(MemberHeartbeat request, ConsumerGroup::Joining by);
   /// Returns the outcome for each member.
   Task<Answer<std::vector<LogError>>> leave(std::string id, std::vector<LeavingMember> leaving);
@@ -81,7 +78,7 @@ class Coordinator final : public group::MigratingMachine {
     std::function<Task<Answer<int64_t>>()> admit;
   };
   /// Each offset of the answer has its error. In a transaction, also: the errors of `admit`, transaction_ending.
-  /// Also unknown_group for a group of the other kind; for a share group: group_not_empty, protocol_unsupported.
+  /// Also unknown_group for a group of the other kind; for a share group: group_not_empty.
   Task<OffsetsAnswer> commit(CommitRequest request, const InTransaction* in = nullptr);
   /// Commits or drops what a transaction holds. May be repeated.
   Task<LogError> end_transaction(std::string id, TransactionStep step);
@@ -119,8 +116,8 @@ class Coordinator final : public group::MigratingMachine {
   Result<Bytes> apply(const group::Entry& entry) override;
   Status restore(BytesView) override { return {}; }
   group::StoredMap* stored_map() override { return &map_; }
-  bool needs_blobs() const override { return context_.member.cluster.level() < groups_on_disk_level; }
-  Result<Bytes> export_blob() const override { return stored_.export_blob(); }
+  bool needs_blobs() const override { return false; }
+  Result<Bytes> export_blob() const override { return fail(ErrorCode::unsupported, "no blob is written"); }
   Status import_blob(BytesView blob) override { return stored_.import_blob(blob); }
   std::optional<Error> failure() const override;
 

@@ -115,7 +115,7 @@ void Coordinator::gather(CommitRequest& request, LogError error, GroupChange& ch
         each.error = LogError::unknown_partition;
       else if (each.metadata.size() > metadata_bytes_max && !request.is_share)
         each.error = LogError::offset_metadata_too_large;
-      else if ((is_negative && context_.member.cluster.level() < negative_offsets_level) || size > room_bytes)
+      else if (size > room_bytes)
         each.error = LogError::offset_rejected;
       else
         change.offsets.push_back(
@@ -265,7 +265,6 @@ Task<OffsetsAnswer> Coordinator::forget(std::string id, std::vector<TopicOffsets
 // Share groups.
 
 LogError Coordinator::check_share_reset(const std::string& id) const {
-  if (context_.member.cluster.level() < share_groups_level) return LogError::protocol_unsupported;
   if (const LogError error = check_kind(id, true); error != LogError::none) return error;
   const auto found = live_.find(id);
   return found != live_.end() && found->second->group.has_members() ? LogError::group_not_empty : LogError::none;

@@ -1,4 +1,4 @@
-// Coordinators on simulated machines: their state on disk, beside released versions, and their limits.
+// Coordinators on simulated machines: their state on disk, its migration from blobs, and their limits.
 #include "services/log/groups/coordinator.h"
 
 #include <gtest/gtest.h>
@@ -15,21 +15,12 @@ namespace asterism::log {
 namespace coordinator_test {
 
 enum class Version : uint8_t {
-  released,
-  pinned,  // the newest program, with `most_feature_level` of the released one
+  released,  // stores what release d1cdf82 stored: its snapshots are blobs
   newest,
-  slow,       // supports the newest level, and has not replaced its blob yet
-  assigning,  // supports groups that the broker assigns
 };
-
-FeatureLevel level_of(Version version) {
-  if (version == Version::assigning) return assigned_groups_level;
-  return version == Version::released || version == Version::pinned ? groups_on_disk_level - 1 : groups_on_disk_level;
-}
 
 struct ReleasedCoordinator final : group::StateMachine {
   ReleasedGroups stored;
-  size_t restores = 0;
 
   Result<Bytes> apply(const group::Entry& entry) override {
     stored.apply(entry.bytes());
@@ -38,7 +29,6 @@ struct ReleasedCoordinator final : group::StateMachine {
   Bytes snapshot() const override { return stored.snapshot(); }
   Status restore(BytesView snapshot) override {
     stored.restore(snapshot);
-    ++restores;
     return {};
   }
 };
@@ -55,16 +45,15 @@ struct Node final : TestServiceMember {
   ReleasedCoordinator released;
   std::optional<PartitionedLog> log;
 
-  static MemberSetup options_of(Version version, const Shape& shape) {
+  static MemberSetup options_of(const Shape& shape) {
     MemberSetup chosen;
-    chosen.supported_level = level_of(version);
     if (!shape.small) return chosen;
     chosen.raft.snapshot_after_bytes = 2000;
     chosen.raft.snapshot_chunk_bytes = 300;
     chosen.state.memtable_bytes = chosen.wal.segment_bytes = 64 << 10;
     return chosen;
   }
-  Node(sim::Machine& on, Version version, const Shape& shape) : TestServiceMember(on, {}, options_of(version, shape)) {
+  Node(sim::Machine& on, Version version, const Shape& shape) : TestServiceMember(on, {}, options_of(shape)) {
     context().memory_bytes = shape.memory_bytes;
     boot(run(version));
   }
@@ -72,7 +61,7 @@ struct Node final : TestServiceMember {
 
   Task<Status> run(Version version) {
     CO_TRY_STATUS(co_await open());
-    if (version == Version::released || version == Version::slow) {
+    if (version == Version::released) {
       metadata.state().add_section(Topics::section_name, released_topics.emplace(cluster));
       const auto coordinate = [this](const GroupInfo&) -> group::StateMachine& { return released; };
       keeper.add_machines(coordinator_groups, {coordinate, [](ShardId) {}});
@@ -99,7 +88,7 @@ struct Cluster {
       simulation.add_machine({}).set_process(
           [this, i](sim::Machine& on) { return std::make_unique<Node>(on, versions[i], shape); });
     for (size_t i = 0; i < versions.size(); ++i) machine(i).start();
-    wait_for_level(level_of(std::ranges::min(versions, {}, level_of)));
+    for (size_t i = 0; i < versions.size(); ++i) wait([&] { return runs(i); });
     const Bytes create = Topics::create_coordinators(shape.coordinators);
     EXPECT_TRUE(run(0, node(0).metadata.propose(Topics::section_name, create, soon(0))));
     group = (node(0).log ? node(0).log->topics() : *node(0).released_topics).coordinators().at(0);
@@ -113,9 +102,6 @@ struct Cluster {
   Coordinator& coordinator(const std::string& id) { return *node(leader()).log->coordinator(id); }
   void wait(const std::function<bool()>& condition) {
     ASSERT_TRUE(simulation.run_until(condition, 60s)) << "seed " << shape.seed;
-  }
-  void wait_for_level(FeatureLevel level) {
-    for (size_t i = 0; i < versions.size(); ++i) wait([&] { return runs(i) && node(i).cluster.level() == level; });
   }
   size_t leader() {
     size_t found = 0;
@@ -171,7 +157,7 @@ struct Cluster {
 
   group::StoredMap& map(size_t i) { return *node(i).log->coordinators().at(0)->stored_map(); }
   Bytes state(size_t i) {
-    return node(i).log ? node(i).log->coordinators().at(0)->export_blob().value() : node(i).released.snapshot();
+    return node(i).log ? blob_of(node(i).log->coordinators().at(0)->stored()) : node(i).released.snapshot();
   }
   /// Starts all nodes, and compares each replica with the model once it has applied everything.
   void check() {
@@ -199,18 +185,16 @@ struct Cluster {
   bool is_marked(size_t i) { return map(i).get(marker_key)->has_value(); }
 };
 
-// Versions.
+// Snapshots.
 
-TEST(Coordinator, AgreesWithTheModelThroughCrashesAndUpgrades) {
+TEST(Coordinator, AgreesWithTheModelThroughCrashesAndAnUpgrade) {
   for (uint64_t seed = 1; seed <= 12; ++seed) {
     Cluster cluster(std::vector(3, Version::released), {.seed = seed});
-    const size_t last = seed % 3;  // to be upgraded
     for (int round = 0; round < 16; ++round) {
-      const bool may_go_back = round < 8;
-      const size_t victim = may_go_back || round > 10 ? cluster.random.below(3) : (last + round + 2) % 3;
-      Version version = Version::newest;
-      if (may_go_back && cluster.random.chance(0.4)) version = Version::released;
-      if (may_go_back && victim == last && version == Version::newest) version = Version::pinned;
+      const Version version = round < 4 ? Version::released : Version::newest;
+      if (round == 4)
+        for (size_t i = 0; i < 3; ++i) cluster.restart(i, version);
+      const size_t victim = cluster.random.below(3);
       const sim::Crash crash = cluster.random.chance(0.5) ? sim::Crash::kill : sim::Crash::power;
       cluster.machine(victim).crash(crash);
       cluster.change_at_random(cluster.random.below(80));
@@ -223,7 +207,6 @@ TEST(Coordinator, AgreesWithTheModelThroughCrashesAndUpgrades) {
         for (size_t i = 0; i < 3; ++i) cluster.restart(i, cluster.versions[i]);
       ASSERT_NO_FATAL_FAILURE(cluster.check()) << "round " << round;
     }
-    cluster.wait_for_level(groups_on_disk_level);
   }
 }
 
@@ -237,26 +220,20 @@ size_t send_snapshot(Cluster& cluster, Version follower_version) {
   return follower;
 }
 
-TEST(Coordinator, SendsBlobsToAReleasedFollower) {
-  Cluster cluster(std::vector(3, Version::pinned));
-  const size_t follower = send_snapshot(cluster, Version::released);
-  EXPECT_GE(cluster.node(follower).released.restores, 1u);
-}
-
-TEST(Coordinator, TakesBlobsFromAReleasedLeader) {
+TEST(Coordinator, TakesTheBlobOfALeaderThatHasNotReplacedIt) {
   Cluster cluster(std::vector(3, Version::released));
   const size_t follower = send_snapshot(cluster, Version::newest);
   EXPECT_NE(cluster.map(follower).name(), Bytes(4, '\0')) << "no snapshot has come";
 }
 
-TEST(Coordinator, SendsCopiesOfItsMapAtTheNewLevel) {
+TEST(Coordinator, SendsCopiesOfItsMap) {
   Cluster cluster(std::vector(3, Version::newest));
   cluster.mark(cluster.leader());
   EXPECT_TRUE(cluster.is_marked(send_snapshot(cluster, Version::newest)));
 }
 
 TEST(Coordinator, KeepsItsMapUntilABlobThatReplacesItIsDurable) {
-  Cluster cluster(std::vector(3, Version::slow));
+  Cluster cluster(std::vector(3, Version::released));
   const size_t follower = send_snapshot(cluster, Version::newest);
   cluster.simulation.run_for(10s);
   cluster.mark(follower);
@@ -283,17 +260,15 @@ void fill_released(Cluster& cluster) {
   cluster.change_at_random(5);
 }
 
-TEST(Coordinator, ReliesOnItsMapOnlyAtTheNewLevel) {
+TEST(Coordinator, ReplacesItsBlobWithoutAnyChange) {
   Cluster cluster({Version::released});
   fill_released(cluster);
-  for (const Version version : {Version::pinned, Version::newest}) {
-    cluster.restart(0, version);
-    cluster.simulation.run_for(10s);  // without any change
-    cluster.mark(0);
-    cluster.restart(0, version);
-    cluster.check();
-    EXPECT_EQ(cluster.is_marked(0), version == Version::newest);
-  }
+  cluster.restart(0, Version::newest);
+  cluster.simulation.run_for(10s);
+  cluster.mark(0);
+  cluster.restart(0, Version::newest);
+  cluster.check();
+  EXPECT_TRUE(cluster.is_marked(0));
 }
 
 TEST(Coordinator, MigratesAfterACrashAtAnyStep) {
@@ -342,14 +317,11 @@ void fill_group(Cluster& cluster, const std::string& id, kafka::Uuid topic) {
   }
 }
 
-TEST(Coordinator, StoresMoreThanABlobHoldsOnlyAtTheNewLevel) {
-  Cluster cluster({Version::pinned}, {.small = false});
+TEST(Coordinator, AFullGroupLeavesRoomForOthers) {
+  Cluster cluster({Version::newest}, {.small = false});
   const kafka::Uuid topic = create_topic(cluster, "t", 1);
   EXPECT_EQ(commit(cluster, "other"), LogError::none);
   fill_group(cluster, "full", topic);
-  EXPECT_EQ(commit(cluster, "other"), LogError::offset_rejected);
-  cluster.restart(0, Version::newest);
-  cluster.wait_for_level(groups_on_disk_level);
   EXPECT_EQ(commit(cluster, "other"), LogError::none);
   EXPECT_EQ(commit(cluster, "full"), LogError::offset_rejected);
 }
@@ -407,18 +379,13 @@ MemberAnswer beat(Cluster& cluster, const std::string& id, const std::string& me
   return cluster.ask(cluster.coordinator(id).heartbeat(std::move(request), {}));
 }
 
-TEST(Coordinator, AssignsOnlyAtTheLevelOfItsRecords) {
-  Cluster cluster({Version::newest});
-  EXPECT_EQ(beat(cluster, "g", "a").error, LogError::protocol_unsupported);
-}
-
 TEST(Coordinator, HasStoredWhatItTellsAMember) {
-  Cluster cluster(std::vector(3, Version::assigning));
+  Cluster cluster(std::vector(3, Version::newest));
   create_topic(cluster, "t", 3);
   cluster.simulation.run_for(1s);
   const MemberAnswer first = beat(cluster, "g", "a");
   ASSERT_EQ(first.assignment.value().size(), 3u);
-  for (size_t i = 0; i < 3; ++i) cluster.restart(i, Version::assigning);
+  for (size_t i = 0; i < 3; ++i) cluster.restart(i, Version::newest);
   const MemberAnswer second = beat(cluster, "g", "a", first.member_epoch);
   EXPECT_EQ(second.member_epoch, first.member_epoch);
   EXPECT_EQ(second.assignment, first.assignment);
@@ -431,7 +398,7 @@ TEST(Coordinator, HasStoredWhatItTellsAMember) {
 }
 
 TEST(Coordinator, TellsATransactionOfAStaleEpochInWordsThatProducersKnow) {
-  Cluster cluster({Version::assigning});
+  Cluster cluster({Version::newest});
   create_topic(cluster, "t", 1);
   const int32_t epoch = beat(cluster, "g", "a").member_epoch;
   const Coordinator::InTransaction in{.producer = 1, .admit = [] { return finished<Answer<int64_t>>(1); }};
@@ -445,7 +412,7 @@ TEST(Coordinator, TellsATransactionOfAStaleEpochInWordsThatProducersKnow) {
 }
 
 TEST(Coordinator, CountsAssignedPartitionsAgainstTheMemoryOfMembers) {
-  Cluster cluster({Version::assigning}, {.memory_bytes = 3 * 20'000});
+  Cluster cluster({Version::newest}, {.memory_bytes = 3 * 20'000});
   create_topic(cluster, "t", 100);
   EXPECT_EQ(beat(cluster, "first", "a").error, LogError::none);
   EXPECT_EQ(beat(cluster, "second", "a").error, LogError::group_full);

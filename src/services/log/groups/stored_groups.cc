@@ -378,22 +378,7 @@ Result<StoredGroups::Sizes> StoredGroups::sizes() const {
   return all.value_or(Sizes());
 }
 
-// A blob is a version and, for each group, the one change that creates it, with its length in front.
-
-Result<Bytes> StoredGroups::export_blob() const {
-  Bytes blob;
-  ByteWriter out(blob);
-  out.u8(format_version);
-  TRY(const auto all, groups({}, SIZE_MAX));
-  for (const Group& group : all) {
-    GroupChange change{group.id, group.changed_ms, false, {}, {}};
-    TRY(change.generation.emplace_back(), generation(group.id));
-    TRY(change.offsets, offsets(group.id));
-    out.sized(change.encode());
-  }
-  return blob;
-}
-
+/// A blob is a version and, for each group, the one change that creates it, with its length in front.
 Status StoredGroups::import_blob(BytesView blob) {
   ByteReader in(blob);
   if (in.u8() != format_version) return fail(ErrorCode::corrupt, "a snapshot of consumer groups is of another version");

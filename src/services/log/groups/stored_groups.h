@@ -6,15 +6,10 @@
 #include <string>
 #include <vector>
 
-#include "engine/cluster/feature_level.h"
 #include "engine/storage/ordered_map.h"
 #include "services/log/groups/consumer_group.h"
 
 namespace asterism::log {
-
-inline constexpr FeatureLevel negative_offsets_level = 8;
-/// Snapshots of coordinators name their maps on disk. Below it they are blobs, which nodes hold in memory.
-inline constexpr FeatureLevel groups_on_disk_level = 9;
 
 struct GroupOffset {
   kafka::Uuid topic;
@@ -22,7 +17,7 @@ struct GroupOffset {
   int64_t offset = -1;  // that is read next; below 0: none, unless `negative`
   int32_t leader_epoch = -1;
   std::string metadata;   // the client's own text
-  bool negative = false;  // the client committed an offset below 0; from negative_offsets_level on
+  bool negative = false;  // the client committed an offset below 0
   /// Only in a share group: it names this value, whose `offset` and `metadata` are those of a SharePartition.
   int64_t revision = 0;
   void fields(auto& io) {
@@ -153,9 +148,7 @@ class StoredGroups {
   /// Of all groups together.
   Result<Sizes> sizes() const;
 
-  /// A snapshot in the format of the releases below groups_on_disk_level. It is smaller than sizes().
-  Result<Bytes> export_blob() const;
-  /// The map must be empty.
+  /// Reads the snapshot of an earlier release, which kept the groups in memory. The map must be empty.
   Status import_blob(BytesView blob);
 
  private:

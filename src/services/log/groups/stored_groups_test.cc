@@ -136,7 +136,7 @@ TEST(StoredGroups, OpenLongerTextsThanAreTakenNow) {
   Generation generation = generation_of("m");
   generation.protocol_type = std::string(1 << 20, 'x');
   ASSERT_TRUE(groups.change({"g", 1, false, {generation}, {{topic, 0, 10, 1, "a"}}}));
-  ASSERT_TRUE(restored.import_blob(groups.export_blob().value()));
+  ASSERT_TRUE(restored.import_blob(blob_of(groups)));
   EXPECT_EQ(restored.generation("g")->protocol_type, generation.protocol_type);
 }
 
@@ -149,7 +149,7 @@ TEST(StoredGroups, TakeLessInABlobThanTheyCount) {
   generation.members[0].protocols.push_back({std::string(1000, 'p'), {std::string(1000, 'd')}});
   const GroupChange change{std::string(255, 'g'), 1, false, {generation}, {{topic, 0, 10, 1, std::string(1000, 'o')}}};
   ASSERT_TRUE(groups.change(change));
-  EXPECT_LE(groups.export_blob()->size(), groups.bytes());
+  EXPECT_LE(blob_of(groups).size(), groups.bytes());
   EXPECT_EQ(groups.bytes(), change.bytes());
 }
 
@@ -163,7 +163,7 @@ TEST(StoredGroups, RefuseWhatIsMalformed) {
   EXPECT_EQ(groups.map.size(), 0u);
 }
 
-TEST(StoredGroups, ReadAndWriteTheReleasedSnapshot) {
+TEST(StoredGroups, ReadTheReleasedSnapshot) {
   Groups groups;
   ASSERT_TRUE(groups.import_blob(released_snapshot()));
   EXPECT_EQ(groups.ids_with_members().value(), std::vector<std::string>{"busy"});
@@ -174,7 +174,7 @@ TEST(StoredGroups, ReadAndWriteTheReleasedSnapshot) {
   EXPECT_EQ(groups.offset("idle", {topic, 0})->value().offset, 20);
   EXPECT_EQ(groups.offset("idle", {topic, 1})->value().offset, -2);
   EXPECT_EQ(groups.find("idle")->value().changed_ms, 2000);
-  EXPECT_EQ(to_hex(groups.export_blob().value()), to_hex(released_snapshot()));
+  EXPECT_EQ(to_hex(blob_of(groups)), to_hex(released_snapshot()));
   ReleasedGroups model;
   model.restore(released_snapshot());
   EXPECT_EQ(to_hex(model.snapshot()), to_hex(released_snapshot()));
@@ -212,7 +212,7 @@ TEST(StoredGroups, AgreeWithTheReleasedOnesAfterEveryChange) {
       model.apply(change);
       ASSERT_TRUE(groups.apply(change));
       const Bytes snapshot = model.snapshot();
-      ASSERT_TRUE(groups.export_blob().value() == snapshot) << "seed " << seed << ", step " << step;
+      ASSERT_TRUE(blob_of(groups) == snapshot) << "seed " << seed << ", step " << step;
       // Neither a size nor a key is left over from earlier changes.
       Groups fresh;
       ASSERT_TRUE(fresh.import_blob(snapshot));

@@ -1,4 +1,4 @@
-// Consumer groups as the releases below groups_on_disk_level kept them, in memory: the model for tests.
+// Consumer groups as release d1cdf82 kept them, in memory: the model for tests.
 #pragma once
 
 #include <map>
@@ -49,6 +49,18 @@ struct ReleasedGroups {
     for (ByteReader in(snapshot.substr(1)); !in.at_end();) apply(in.sized());
   }
 };
+
+/// What ReleasedGroups::snapshot() gives for the same groups.
+inline Bytes blob_of(const StoredGroups& stored) {
+  Bytes blob = "\1";
+  const std::vector<StoredGroups::Group> all = stored.groups({}, SIZE_MAX).value();
+  for (const StoredGroups::Group& group : all) {
+    GroupChange change{
+        group.id, group.changed_ms, false, {stored.generation(group.id).value()}, stored.offsets(group.id).value()};
+    ByteWriter(blob).sized(change.encode());
+  }
+  return blob;
+}
 
 /// Written by release d1cdf82: group "busy" with a static member and one offset, and group "idle" with two offsets.
 inline Bytes released_snapshot() {

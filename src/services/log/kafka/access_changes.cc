@@ -30,7 +30,6 @@ Status AccessChanges::refuse(std::string_view what, std::string_view reason) con
 }
 
 Task<Status> AccessChanges::propose(std::string what, Bytes proposed) {
-  CO_TRY_STATUS(co_await context_.member.wait_for_level(acl_feature_level, deadline_));
   const auto applied = co_await context_.member.metadata.propose_record(std::move(proposed), deadline_);
   const Status outcome = applied ? Status() : fail(applied.error());
   record(what, outcome);

@@ -16,7 +16,7 @@ class AccessChanges {
   AccessChanges(ServiceContext& context, const Client& client);
 
   /// Proposes a command of AccessState; the caller has checked the permission. `what` holds no secret. Errors:
-  /// unsupported below acl_feature_level, and those of MetadataService::propose.
+  /// those of MetadataService::propose.
   Task<Status> change(std::string what, Bytes command);
   /// As CREATE ROLE does: it takes `create` on all roles, and the creator may alter and drop the role. Errors:
   /// unauthorized, and those of change().
@@ -50,9 +50,6 @@ void answer_access_error(Part& part, const asterism::Error& error) {
     case ErrorCode::invalid_argument:
     case ErrorCode::too_large:
       part.error = Error::invalid_request;
-      break;
-    case ErrorCode::unsupported:
-      part.error = Error::unsupported_version;
       break;
     default:
       part.error = Error::request_timed_out;

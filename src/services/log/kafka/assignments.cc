@@ -16,16 +16,13 @@ std::vector<int32_t> broker_ids_of(const std::vector<NodeId>& nodes) {
   return ids;
 }
 
-Task<Status> check_new_assignments(log::PartitionedLog& log, const log::ReplicaLists& lists, size_t copies,
-                                   Instant deadline) {
-  // Nodes of earlier releases would ignore the lists, and place the partitions elsewhere.
-  CO_TRY_STATUS(co_await log.context().member.wait_for_level(log::assignments_feature_level, deadline));
+Status check_new_assignments(const log::Topics& topics, const log::ReplicaLists& lists, size_t copies) {
   for (const std::vector<NodeId>& replicas : lists) {
-    CO_TRY_STATUS(log.topics().check_assignment(replicas));
+    TRY_STATUS(topics.check_assignment(replicas));
     if (replicas.size() != copies)
-      co_return fail(ErrorCode::invalid_argument, "All partitions must have the same number of replicas, {}", copies);
+      return fail(ErrorCode::invalid_argument, "All partitions must have the same number of replicas, {}", copies);
   }
-  co_return Status();
+  return {};
 }
 
 Error assignment_error(const asterism::Error& error) {

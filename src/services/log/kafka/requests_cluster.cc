@@ -5,16 +5,12 @@
 namespace asterism::kafka {
 
 constexpr Duration coordinator_search_limit = 5s;
-constexpr int16_t many_keys_version = 4;
 
 struct Feature {
   const char* name;
   int16_t version;
-  FeatureLevel level;  // at which it is on
 };
-constexpr Feature features[] = {{"transaction.version", 2, log::transactions_feature_level},
-                                {"group.version", 1, log::assigned_groups_level},
-                                {"share.version", 1, log::share_groups_level}};
+constexpr Feature features[] = {{"transaction.version", 2}, {"group.version", 1}, {"share.version", 1}};
 
 Task<ApiVersionsResponse> Broker::serve(Client&, ApiVersionsRequest, int16_t version) {
   ApiVersionsResponse response;
@@ -22,25 +18,22 @@ Task<ApiVersionsResponse> Broker::serve(Client&, ApiVersionsRequest, int16_t ver
     if (is_announced(api))
       response.api_keys.push_back({static_cast<int16_t>(api.key), api.oldest_announced(), api.newest});
   // Clients take the features with the highest epoch that any node names.
-  const FeatureLevel level = context().member.cluster.level();
-  response.finalized_features_epoch = level;
+  response.finalized_features_epoch = context().member.cluster.level();
   for (const Feature& feature : features) {
     // Clients of version 3 fail on a lowest version of 0.
     response.supported_features.push_back({feature.name, static_cast<int16_t>(version >= 4 ? 0 : 1), feature.version});
-    if (level >= feature.level) response.finalized_features.push_back({feature.name, feature.version, feature.version});
+    response.finalized_features.push_back({feature.name, feature.version, feature.version});
   }
   co_return response;
 }
 
-/// Many clients repeat this request after any error. So it names a node even for a name that is too long, or for a
-/// transaction below its feature level, and that node refuses the next request.
-Task<FindCoordinatorResponse> Broker::serve(Client& client, FindCoordinatorRequest request, int16_t version) {
+/// Many clients repeat this request after any error. So it names a node even for a name that is too long, and that
+/// node refuses the next request.
+Task<FindCoordinatorResponse> Broker::serve(Client& client, FindCoordinatorRequest request, int16_t) {
   FindCoordinatorResponse response;
   Slicer slicer;
   const Instant deadline = context().executor.now() + coordinator_search_limit;
   const bool is_transaction = request.kind == CoordinatorKind::transaction;
-  Status active;
-  if (is_transaction) active = co_await context().member.wait_for_level(log::transactions_feature_level, deadline);
   response.coordinators.reserve(request.keys.size());
   for (const std::string& key : request.keys) {
     co_await slicer.after_item();
@@ -53,15 +46,10 @@ Task<FindCoordinatorResponse> Broker::serve(Client& client, FindCoordinatorReque
       answered.error = Error::group_authorization_failed;
     } else if (is_transaction && !client.may_transact(Permission::describe, key)) {
       answered.error = Error::transactional_id_authorization_failed;
-    } else if (!active && version < many_keys_version) {
-      // Librdkafka, which asks in these versions, gives up after no other error, here or in InitProducerId.
-      answered.error = Error::transactional_id_authorization_failed;
-      answered.error_message = "Transactions: " + active.error().message;
     }
     if (answered.error != Error::none) continue;
-    NodeId found = context().self;
-    if (!is_transaction) found = co_await log_.find_coordinator(key, deadline);
-    if (is_transaction && active) found = co_await log_.transactions().find_coordinator(key, deadline);
+    const NodeId found = co_await (is_transaction ? log_.transactions().find_coordinator(key, deadline)
+                                                  : log_.find_coordinator(key, deadline));
     Address address;
     for (const NodeInfo* node : context().member.cluster.nodes_and_joiners())
       if (node->id == found) address = node->client_address(endpoint_name);

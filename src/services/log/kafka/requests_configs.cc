@@ -216,7 +216,6 @@ Task<Status> alter_throttles(PartitionedLog& log, const IncrementalAlterConfigsR
     co_return fail(ErrorCode::invalid_argument, "Throttles are only supported for one broker, named by its id");
   if (change.empty() || validate_only) co_return Status();
   const Instant deadline = log.context().executor.now() + topic_timeout;
-  CO_TRY_STATUS(co_await log.context().member.wait_for_level(log::assignments_feature_level, deadline));
   co_return co_await log.propose(log::Topics::set_throttles(node, change), deadline);
 }
 
@@ -251,7 +250,6 @@ Task<Status> alter_group(PartitionedLog& log, const Resource& asked, bool valida
   CO_TRY_STATUS(log::GroupSettings::check(values));
   if (validate_only) co_return Status();
   const Instant deadline = log.context().executor.now() + topic_timeout;
-  CO_TRY_STATUS(co_await log.context().member.wait_for_level(log::group_settings_feature_level, deadline));
   co_return co_await log.propose(log::Topics::configure_group(asked.name, values), deadline);
 }
 
@@ -278,14 +276,12 @@ Task<Response> alter_topics(PartitionedLog& log, const Client& client, Request r
     const log::Topic* topic = find_alterable(log, client, answered);
     if (topic == nullptr) continue;
     const auto change = read_change(asked, topic->settings);
-    const Instant deadline = log.context().executor.now() + topic_timeout;
-    Status valid = change ? Status() : fail(change.error());
-    if (change) valid = co_await log.check_level(change->set, deadline);
-    if (!valid) {
+    if (!change) {
       answered.error = Error::invalid_config;
-      answered.error_message = valid.error().message;
+      answered.error_message = change.error().message;
     }
-    if (!valid || request.validate_only) continue;
+    if (!change || request.validate_only) continue;
+    const Instant deadline = log.context().executor.now() + topic_timeout;
     const Bytes command = log::Topics::configure(asked.name, change->set, change->reset, change->replace);
     const Status done = co_await log.propose(command, deadline);
     if (done) {

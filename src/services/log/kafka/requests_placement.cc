@@ -82,25 +82,18 @@ Task<AlterPartitionReassignmentsResponse> Broker::serve(Client& client, AlterPar
                                                         int16_t) {
   AlterPartitionReassignmentsResponse response;
   response.allow_replication_factor_change = request.allow_replication_factor_change;
-  // Java's client wants every partition in the response.
-  const auto refuse_all = [&](Error error, const std::optional<std::string>& message) {
-    response.error = error;
-    response.error_message = message;
+  if (!client.may_on_cluster(Permission::alter)) {
+    response.error = Error::cluster_authorization_failed;
+    // Java's client wants every partition in the response.
     for (const auto& asked : request.topics) {
       response.topics.push_back({asked.name, {}});
-      for (const auto& each : asked.partitions) response.topics.back().partitions.push_back({each.index, error, {}});
+      for (const auto& each : asked.partitions)
+        response.topics.back().partitions.push_back({each.index, response.error, {}});
     }
-    return response;
-  };
-  if (!client.may_on_cluster(Permission::alter)) {
-    co_return refuse_all(Error::cluster_authorization_failed, std::nullopt);
+    co_return response;
   }
   const Instant deadline =
       context().executor.now() + std::clamp<Duration>(std::chrono::milliseconds(request.timeout_ms), 1s, 60s);
-  if (const Status active = co_await context().member.wait_for_level(log::assignments_feature_level, deadline);
-      !active) {
-    co_return refuse_all(Error::unsupported_version, active.error().message);
-  }
   for (const auto& asked : request.topics)
     response.topics.push_back(co_await reassign_topic(log_, asked, request.allow_replication_factor_change, deadline));
   co_return response;

@@ -10,7 +10,6 @@ namespace {
 /// To the metadata's leader, without an argument. The answer is a DescribeQuorumResponse::Partition of this version.
 constexpr RpcMethod quorum_of_leader = 214;
 constexpr int16_t quorum_rpc_version = 2;
-constexpr FeatureLevel quorum_feature_level = 18;
 constexpr Duration quorum_limit = 5s, quorum_pause = 50ms;
 
 Task<Result<Bytes>> answer_quorum(Member& member) {
@@ -31,7 +30,6 @@ Task<Result<Bytes>> answer_quorum(Member& member) {
 
 Task<Result<DescribeQuorumResponse::Partition>> ask_quorum(ServiceContext& context) {
   const Instant deadline = context.executor.now() + quorum_limit;
-  CO_TRY_STATUS(co_await context.member.wait_for_level(quorum_feature_level, deadline));
   for (; context.executor.now() < deadline; co_await sleep_for(quorum_pause)) {
     const NodeId leader = context.member.metadata.leader();
     if (!leader) continue;

@@ -207,8 +207,6 @@ size_t count_partitions(const auto& topics) {
 /// The session that the request opens, continues or closes.
 std::expected<Session, Error> enter_session(log::ShareSessions& sessions, Client& client,
                                             const ShareSessionRequest& request) {
-  if (sessions.store().log().context().member.cluster.level() < log::share_groups_level)
-    return std::unexpected(Error::unsupported_version);
   const std::string group = request.group_id.value_or(""), member = request.member_id.value_or("");
   const bool is_well_formed = !group.empty() && group.size() <= log::Coordinator::id_bytes_max && !member.empty() &&
                               member.size() <= log::ConsumerGroup::id_bytes_max &&

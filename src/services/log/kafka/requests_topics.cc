@@ -39,39 +39,39 @@ Error creation_error(const CreateTopicsRequest::Topic& asked, const asterism::Er
 }
 
 /// Checks the replicas that a client chose, if it did, and puts them into `wanted`.
-Task<Status> take_assignments(PartitionedLog& log, const CreateTopicsRequest::Topic& asked,
-                              PartitionedLog::NewTopic& wanted, Instant deadline) {
-  if (asked.assignments.empty()) co_return Status();
+Status take_assignments(const log::Topics& topics, const CreateTopicsRequest::Topic& asked,
+                        PartitionedLog::NewTopic& wanted) {
+  if (asked.assignments.empty()) return {};
   if (asked.partitions != -1 || asked.replication_factor != -1)
-    co_return fail(ErrorCode::invalid_argument,
-                   "With assignments, the number of partitions and the replication factor must be -1");
+    return fail(ErrorCode::invalid_argument,
+                "With assignments, the number of partitions and the replication factor must be -1");
   log::ReplicaLists lists(asked.assignments.size());
   for (const auto& assignment : asked.assignments) {
     const auto index = static_cast<size_t>(assignment.partition_index);
     if (index >= lists.size() || !lists[index].empty())
-      co_return fail(ErrorCode::invalid_argument, "The partitions must be numbered from 0 on, each once");
+      return fail(ErrorCode::invalid_argument, "The partitions must be numbered from 0 on, each once");
     lists[index] = nodes_of(assignment.broker_ids);
   }
-  CO_TRY_STATUS(co_await check_new_assignments(log, lists, lists.front().size(), deadline));
+  TRY_STATUS(check_new_assignments(topics, lists, lists.front().size()));
   wanted.partitions = static_cast<int32_t>(lists.size());
   wanted.copies = static_cast<int32_t>(lists.front().size());
   wanted.assignments = std::move(lists);
-  co_return Status();
+  return {};
 }
 
 /// The replicas that a client chose for further partitions, checked; none if it chose none.
-Task<Result<log::ReplicaLists>> read_assignments(PartitionedLog& log, const CreatePartitionsRequest::Topic& asked,
-                                                 const Topic& topic, Instant deadline) {
+Result<log::ReplicaLists> read_assignments(const log::Topics& topics, const CreatePartitionsRequest::Topic& asked,
+                                           const Topic& topic) {
   log::ReplicaLists lists;
-  if (!asked.assignments || asked.assignments->empty()) co_return lists;
+  if (!asked.assignments || asked.assignments->empty()) return lists;
   const size_t added = static_cast<size_t>(asked.count) - topic.partitions.size();
   if (asked.assignments->size() != added)
-    co_return fail(ErrorCode::invalid_argument,
-                   "Attempted to add {} additional partition(s), but {} assignment(s) were specified", added,
-                   asked.assignments->size());
+    return fail(ErrorCode::invalid_argument,
+                "Attempted to add {} additional partition(s), but {} assignment(s) were specified", added,
+                asked.assignments->size());
   for (const auto& assignment : *asked.assignments) lists.push_back(nodes_of(assignment.broker_ids));
-  CO_TRY_STATUS(co_await check_new_assignments(log, lists, log.topics().replicas_of(topic), deadline));
-  co_return lists;
+  TRY_STATUS(check_new_assignments(topics, lists, topics.replicas_of(topic)));
+  return lists;
 }
 
 }  // namespace
@@ -238,7 +238,7 @@ Task<CreateTopicsResponse> Broker::serve(Client& client, CreateTopicsRequest req
       answered.error = Error::topic_authorization_failed;
       continue;
     }
-    if (const Status assigned = co_await take_assignments(log_, asked, wanted, deadline); !assigned) {
+    if (const Status assigned = take_assignments(log_.topics(), asked, wanted); !assigned) {
       answered.error = assignment_error(assigned.error());
       answered.error_message = assigned.error().message;
       continue;
@@ -315,7 +315,7 @@ Task<CreatePartitionsResponse> Broker::serve(Client& client, CreatePartitionsReq
     else if (asked.count <= static_cast<int32_t>(topic->partitions.size()))
       done = fail(ErrorCode::too_large, "Topic currently has {} partitions, which is not fewer than the requested {}.",
                   topic->partitions.size(), asked.count);
-    else if (const auto lists = co_await read_assignments(log_, asked, *topic, deadline); !lists)
+    else if (const auto lists = read_assignments(log_.topics(), asked, *topic); !lists)
       done = fail(lists.error());
     else if (!request.validate_only)
       done = co_await log_.propose(log::Topics::extend(asked.name, static_cast<uint32_t>(asked.count),

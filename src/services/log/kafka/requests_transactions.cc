@@ -95,9 +95,6 @@ Task<InitProducerIdResponse> Broker::serve(Client& client, InitProducerIdRequest
   }
   if (!client.may_transact(Permission::write, *request.transactional_id))
     co_return InitProducerIdResponse{.error = Error::transactional_id_authorization_failed};
-  if (const Status active = co_await context().member.wait_for_level(log::transactions_feature_level, deadline);
-      !active)
-    co_return InitProducerIdResponse{.error = Error::unsupported_version};
   const auto producer = co_await log_.transactions().init(std::move(*request.transactional_id),
                                                           request.transaction_timeout_ms, producer_of(request));
   if (!producer) co_return InitProducerIdResponse{.error = transaction_code(producer, version >= fenced_init_version)};

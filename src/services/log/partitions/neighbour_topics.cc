@@ -260,7 +260,6 @@ Task<Status> NeighbourTopics::append_once(std::string user, std::string topic, N
 }
 
 Task<Status> NeighbourTopics::append_to(ShardId group, std::vector<kafka::Record> records, Fence fence) {
-  const bool is_fenced = !fence.writer.empty() && context_.member.cluster.level() >= fences_feature_level;
   for (size_t next = 0; next < records.size();) {
     std::vector<kafka::Record> batch;
     for (size_t bytes = 0; next < records.size(); ++next) {
@@ -268,7 +267,7 @@ Task<Status> NeighbourTopics::append_to(ShardId group, std::vector<kafka::Record
       if (bytes > neighbour_batch_bytes && !batch.empty()) break;
       batch.push_back(std::move(records[next]));
     }
-    if (is_fenced) {
+    if (!fence.writer.empty()) {
       CO_TRY_STATUS(co_await append_fenced(group, kafka::write_batch(batch), fence));
     } else {
       CO_TRY(std::ignore, co_await call_leader(group, partition_append, kafka::write_batch(batch)));

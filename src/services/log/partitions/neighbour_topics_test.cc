@@ -37,7 +37,6 @@ TEST(NeighbourTopics, RecordsComeBackInOrderFromThePartitionOfTheirKey) {
 TEST(NeighbourTopics, RejectAWriterOfAnEarlierEpoch) {
   kafka::TestBroker broker;
   NeighbourTopics topics(broker.node().log());
-  ASSERT_TRUE(broker.simulation().run_until([&] { return broker.node().cluster.level() >= fences_feature_level; }, 9s));
   int confirmations = 0;
   const auto append = [&](uint64_t epoch, Status confirmed = {}) {
     const auto confirm = [&] {

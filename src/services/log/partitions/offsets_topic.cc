@@ -44,7 +44,6 @@ Bytes published_value(const StoredGroups::Group& group, const GroupOffset& offse
 
 Task<Status> create_offsets_topic(PartitionedLog& log, Instant deadline) {
   if (log.topics().find(offsets_topic) != nullptr) co_return Status();
-  CO_TRY_STATUS(co_await log.context().member.wait_for_level(offsets_topic_level, deadline));
   PartitionedLog::NewTopic topic;
   topic.name = offsets_topic;
   topic.is_internal = true;

@@ -5,11 +5,7 @@
 
 namespace asterism::log {
 
-/// Nodes of lower levels would let clients write to it.
-inline constexpr FeatureLevel offsets_topic_level = 12;
-
-/// Creates it unless it exists, with one partition for each coordinator. Errors: those of PartitionedLog::create() and
-/// Member::wait_for_level().
+/// Creates it unless it exists, with one partition for each coordinator. Errors: those of PartitionedLog::create().
 Task<Status> create_offsets_topic(PartitionedLog& log, Instant deadline);
 
 /// While the topic exists, it appends the offsets of the coordinators that this node leads: all of them when it begins,

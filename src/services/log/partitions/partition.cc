@@ -434,7 +434,7 @@ Bytes Partition::snapshot() const {
   const bool has_prefix = !compacted_.empty() && !defects_.has(defect::snapshot_without_prefix);
   const bool has_transactions =
       (producers_.has_transactions() || !aborted_.empty()) && !defects_.has(defect::snapshot_without_transactions);
-  // Earlier releases must be able to read it, unless it has what they do not know.
+  // The version says which of the optional parts follow.
   const uint8_t plain_version = has_prefix ? compacted_snapshot_version : snapshot_version;
   out.u8(has_transactions ? transactional_snapshot_version : plain_version);
   out.varint(start_);

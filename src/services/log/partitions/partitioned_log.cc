@@ -216,13 +216,6 @@ Status PartitionedLog::check(const NewTopic& topic) const {
   return {};
 }
 
-Task<Status> PartitionedLog::check_level(const SettingValues& settings, Instant deadline) {
-  if (!TopicSettings::of(settings).compacts) co_return Status();
-  const Status active = co_await context_.member.wait_for_level(compaction_feature_level, deadline);
-  if (active) co_return Status();
-  co_return fail(ErrorCode::invalid_argument, "The configuration cleanup.policy=compact: {}", active.error().message);
-}
-
 Task<Status> PartitionedLog::drop(std::string topic, Instant deadline) {
   if (context_.defects.has(defect::revoke_after_delete)) {
     CO_TRY_STATUS(co_await propose(Topics::drop(topic), deadline));
@@ -240,8 +233,6 @@ Task<Status> PartitionedLog::propose(const Bytes& command, Instant deadline) {
 }
 
 Task<Status> PartitionedLog::propose_record(Bytes record, Instant deadline) {
-  // Below the level the command itself fails, unless this node is merely behind.
-  (void)co_await context_.member.wait_for_level(groups_feature_level, deadline);
   CO_TRY(std::ignore, co_await context_.member.metadata.propose_record(std::move(record), deadline));
   co_return Status();
 }
@@ -257,7 +248,6 @@ Task<Status> PartitionedLog::know_members(Instant deadline) {
 Task<Result<const Topic*>> PartitionedLog::create(NewTopic wanted, Instant deadline) {
   CO_TRY_STATUS(co_await know_members(deadline));
   CO_TRY_STATUS(check(wanted));
-  CO_TRY_STATUS(co_await check_level(wanted.settings, deadline));
   Topic topic;
   topic.name = wanted.name;
   topic.id = {context_.random.next(), context_.random.next()};

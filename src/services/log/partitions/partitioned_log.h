@@ -69,7 +69,7 @@ class PartitionedLog {
     int32_t partitions = -1, copies = -1;  // -1: as the cluster has it
     SettingValues settings;
     bool is_internal = false;    // it may have a reserved name
-    ReplicaLists assignments{};  // none: the cluster chooses; only from assignments_feature_level on
+    ReplicaLists assignments{};  // none: the cluster chooses
   };
   int32_t default_partitions() const {
     return static_cast<int32_t>(context_.settings.number(num_partitions).value_or(1));
@@ -77,8 +77,6 @@ class PartitionedLog {
   int32_t default_copies() const;
   /// Errors: invalid_argument, already_exists, too_large, and those of MetadataService::propose.
   Status check(const NewTopic& topic) const;
-  /// Whether all members can honour checked settings. Errors: invalid_argument.
-  Task<Status> check_level(const SettingValues& settings, Instant deadline);
   /// Logs those that have no effect and differ from their defaults.
   void warn_of_ignored_settings(const std::string& topic, const SettingValues& settings) const;
   void report(MetricsPage& page) const;

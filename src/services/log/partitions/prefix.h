@@ -6,15 +6,9 @@
 #include <vector>
 
 #include "engine/base/bytes.h"
-#include "engine/cluster/feature_level.h"
 #include "engine/group/entry.h"
 
 namespace asterism::log {
-
-/// `cleanup.policy=compact`; a partition's entries for chunks and prefixes, and version 2 of its snapshot.
-inline constexpr FeatureLevel compaction_feature_level = 11;
-/// Prefixes whose chunks are not in the order of their entries, or that have `unclean_from`.
-inline constexpr FeatureLevel stepwise_compaction_feature_level = 18;
 
 struct CompactedPrefix {
   /// One compaction switches to at most so many prefixes, unless the disk is nearly full.

@@ -64,8 +64,7 @@ Transactions::Transactions(PartitionedLog& log)
               {.name = transaction_groups,
                .folder = partitions_folder,
                .groups = coordinators,
-               .rpc_method = transaction_calls,
-               .level = transactions_feature_level},
+               .rpc_method = transaction_calls},
               [this](const GroupMachine::Context& context) {
                 return std::make_shared<TransactionTable>(context,
                                                           std::bind_front(&Transactions::notice_overdue, this));

@@ -101,14 +101,13 @@ class RestCall {
   using Reply = Outcome<std::string>;
 
   RestCall(const proto::Question& question, Draft& draft, Subjects& subjects)
-      : call_(question.call()), lacks_protobuf_(question.lacks_protobuf()), draft_(draft), subjects_(subjects) {}
+      : call_(question.call()), draft_(draft), subjects_(subjects) {}
 
   Reply serve() {
     if (call_.method() == "POST" || call_.method() == "PUT") TRY_STATUS(read_body());
     if (is("GET", {})) return "{}";
     if (is("GET", {"contexts"})) return R"(["."])";
-    if (is("GET", {"schemas", "types"}))
-      return lacks_protobuf_ ? R"(["JSON","AVRO"])" : R"(["JSON","PROTOBUF","AVRO"])";
+    if (is("GET", {"schemas", "types"})) return R"(["JSON","PROTOBUF","AVRO"])";
     if (is("GET", {"schemas"})) return list_schemas();
     if (is("GET", {"schemas", "ids", "*"}) || is("GET", {"schemas", "ids", "*", "*"})) return show_id();
     if (is("GET", {"subjects"})) return list_subjects();
@@ -280,8 +279,6 @@ class RestCall {
 
   Outcome<Subjects::Offer> offer_for(std::string subject) const {
     TRY(const std::string type, word_in(body_, "schemaType", Code::invalid_schema, {"AVRO", "JSON", "PROTOBUF"}));
-    if (type == "PROTOBUF" && lacks_protobuf_)
-      return refuse(Code::invalid_schema, "Invalid schema type PROTOBUF: it needs feature level 19 on all nodes");
     TRY_STATUS(refuse_absent_features(body_, Code::invalid_schema,
                                       {"metadata", "ruleSet", "schemaTagsToAdd", "schemaTagsToRemove"}));
     Subjects::Offer offer{.subject = std::move(subject), .schema = {}, .normalizes = flag("normalize")};
@@ -385,7 +382,6 @@ class RestCall {
   }
 
   const proto::Question::Call& call_;
-  const bool lacks_protobuf_;
   Draft& draft_;
   Subjects& subjects_;
   json::object body_;

@@ -145,12 +145,6 @@ TEST_F(RegistryApi, RefusesProtobufThatTheLibraryCouldNotTake) {
         "option (a) = {" + repeated("a{} <", 50'000), "option " + repeated("a{}.", 50'000) + "a = 1;",
         "message M {" + repeated("reserved {};", 2000) + "}", "message " + std::string(600, 'M') + " {}"})
     EXPECT_EQ(add("s", schema, as_protobuf), 42201) << schema.substr(0, 50);
-  proto::Question question;
-  question.set_lacks_protobuf(true);
-  question.mutable_call()->set_method("POST");
-  for (const char* word : {"subjects", "s", "versions"}) question.mutable_call()->add_path(word);
-  question.mutable_call()->set_body(offer("message M {}", as_protobuf));
-  EXPECT_THAT(ask(question).text(), HasSubstr("feature level 19"));
 }
 
 TEST_F(RegistryApi, ProtobufIsComparedByTheNumbersOfFields) {

@@ -50,11 +50,7 @@ proto::Question question_of_writer(std::string user, std::string subject, Schema
 Registry::Registry(ServiceContext& context)
     : context_(context),
       group_(
-          context.member,
-          {.section = "schemas",
-           .scope = "schemas/registry",
-           .folder = partitions_folder,
-           .level = registry_feature_level},
+          context.member, {.section = "schemas", .scope = "schemas/registry", .folder = partitions_folder},
           [](StateStore& store, ShardId group) { return std::make_shared<RegistryMachine>(store, group); },
           [this](Bytes question) { return answer_as_leader(std::move(question)); }) {
   context.neighbours.schemas = this;
@@ -76,7 +72,6 @@ Task<Result<Bytes>> Registry::answer_as_leader(Bytes bytes) {
   proto::Question question;
   if (!question.ParseFromString(bytes))
     co_return fail(ErrorCode::corrupt, "a malformed question to the schema registry");
-  question.set_lacks_protobuf(context_.member.cluster.level() < protobuf_feature_level);
   CO_TRY(proto::Answer answer, co_await compute_answer(question));
   if (answer.error_code() == static_cast<int32_t>(Code::forbidden)) {
     // The asking node may know of a later grant.

@@ -9,10 +9,6 @@
 
 namespace asterism::log::registry {
 
-/// The section "schemas", its group, and the group's command and questions.
-inline constexpr FeatureLevel registry_feature_level = 18;
-inline constexpr FeatureLevel protobuf_feature_level = 19;
-
 /// Made before the metadata log is replayed. Used by one core.
 class Registry final : public SchemaAccess {
  public:
@@ -22,7 +18,7 @@ class Registry final : public SchemaAccess {
   /// Enters itself among the neighbours. The context must outlive it.
   explicit Registry(ServiceContext& context);
 
-  /// Completes when the answer's changes are durable. Errors: unsupported (the feature level), unavailable; timeout:
+  /// Completes when the answer's changes are durable. Errors: unavailable; timeout:
   /// they may or may not take effect.
   Task<Result<proto::Answer>> ask(proto::Question question);
 

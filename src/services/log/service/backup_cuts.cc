@@ -9,8 +9,8 @@ namespace asterism::log {
 namespace {
 
 /// The first has the partition's group as a varint. Its answer has varints too: start, end, the end of the compacted
-/// records, and the producer and the first offset of each open transaction. Earlier releases leave out the last ones.
-/// The second has a BackupCuts::Request.
+/// records, and the producer and the first offset of each open transaction. A node that does not support
+/// backup_cut_feature_level leaves out the transactions. The second has a BackupCuts::Request.
 constexpr RpcMethod partition_extent = 206, cut_request = 217;
 
 /// A hold ends by itself after this time, so commits wait no longer if the backup's node dies. The lease doubles after
@@ -58,7 +58,7 @@ Task<Result<Extent>> BackupCuts::extent_of(ShardId group, Instant deadline) {
   CO_TRY(const Bytes answer,
          co_await log_.call_leader(group, partition_extent, {}, PartitionedLog::Repeat::always, deadline));
   ByteReader in(answer);
-  Extent extent{.start = in.varint(), .end = in.varint(), .compacted_end = in.at_end() ? 0 : in.varint()};
+  Extent extent{.start = in.varint(), .end = in.varint(), .compacted_end = in.varint()};
   while (!in.at_end() && !in.failed()) {
     const auto producer = static_cast<int64_t>(in.varint());
     extent.open[producer] = in.varint();

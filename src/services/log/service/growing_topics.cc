@@ -14,7 +14,7 @@ Task<Status> limit_growing_topics(PartitionedLog& log, LogReport& report, uint64
            log.topics().replicas_of(*topic) < log.topics().copies_of(*topic);
   };
   const bool any_grows = std::ranges::any_of(log.topics().all(), [&](const auto& each) { return grows(each.first); });
-  if (!any_grows || context.member.cluster.level() < raise_copies_feature_level) co_return Status();
+  if (!any_grows) co_return Status();
   const boost::json::object held = co_await report.collect(context.executor.now() + topic_sizes_limit, grows);
   std::multimap<uint64_t, std::string> by_size;
   for (const boost::json::value& topic : held.at("topics").as_array())

@@ -118,7 +118,6 @@ Task<Result<json::object>> LogConsole::replicate(const JsonCall& call) {
   const Instant deadline = log_.context().executor.now() + change_limit;
   CO_TRY(const auto asked, optional_number(call, "replicas"));
   const auto copies = static_cast<uint32_t>(std::min<uint64_t>(asked.value_or(Topics::copies_unless_told), UINT32_MAX));
-  CO_TRY_STATUS(co_await member.wait_for_level(raise_copies_feature_level, deadline));
   CO_TRY_STATUS(co_await member.metadata.barrier(deadline));
 
   std::vector<std::string> names = call.texts("names");
@@ -164,8 +163,6 @@ Task<Result<json::object>> LogConsole::records(const JsonCall& call) {
   out.varint(offset.value_or(time.value_or(0)));
   const auto told = co_await log_.context().member.rpc.call(leader, log_records, std::move(request),
                                                             log_.context().executor.now() + records_limit);
-  if (!told && told.error().code == ErrorCode::unsupported)
-    co_return fail(ErrorCode::unsupported, "the leader of partition {} runs a version that cannot show records", index);
   if (!told) co_return fail(told.error());
   json::error_code bad;
   json::value page = json::parse(*told, bad);

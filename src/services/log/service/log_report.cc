@@ -50,8 +50,7 @@ json::object describe(const json::value& group, const Ends& ends, const LogRepor
                          {"members", group.at("members")},
                          {"topics", std::move(topics)},
                          {"lag", lag}};
-  const json::value* is_share = group.as_object().if_contains("share");  // nodes of earlier releases do not tell
-  if (is_share != nullptr && is_share->as_bool()) described["share"] = true;
+  if (group.at("share").as_bool()) described["share"] = true;
   return described;
 }
 
@@ -192,9 +191,8 @@ Task<Result<json::object>> LogReport::collect_topic(std::string name, Instant de
     for (const json::value& led : report.at("partitions").as_array()) {
       const auto index = static_cast<size_t>(led.at("index").as_int64());
       if (std::string_view(led.at("topic").as_string()) != name || index >= partitions.size()) continue;
-      // Nodes of earlier releases do not tell all of these.
       for (const char* key : {"start", "end", "stable", "transactions", "compacted", "bytes"})
-        if (const json::value* value = led.as_object().if_contains(key)) partitions[index].as_object()[key] = *value;
+        partitions[index].as_object()[key] = led.at(key);
     }
     for (const json::value& group : report.at("groups").as_array()) {
       json::object described = describe(group, ends, [&](std::string_view read) { return read == name; });

@@ -123,9 +123,8 @@ Task<std::vector<std::string>> LogVerifier::verify(Instant deadline) {
     auto found = co_await verify_partition(std::move(what), group, patience, deadline, verify_attempts);
     std::ranges::move(found, std::back_inserter(differences));
   }
-  if (Member& member = log_.context().member; member.cluster.level() >= share_groups_level)
-    std::ranges::move(co_await member.group_verifier().verify(coordinator_groups, deadline),
-                      std::back_inserter(differences));
+  std::ranges::move(co_await log_.context().member.group_verifier().verify(coordinator_groups, deadline),
+                    std::back_inserter(differences));
   std::ranges::move(co_await log_.transactions().verify(deadline), std::back_inserter(differences));
   co_return differences;
 }

@@ -7,7 +7,7 @@ namespace asterism::log {
 namespace {
 
 /// Both begin with a consensus group as a varint. Then a ShareExchange, answered by a GroupOffset; and nothing,
-/// answered by the partition's start and end as varints. From share_groups_level on.
+/// answered by the partition's start and end as varints.
 constexpr RpcMethod coordinator_share_exchange = 215, partition_bounds = 216;
 
 Bytes encode_exchanged(auto& message) {

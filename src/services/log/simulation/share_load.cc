@@ -36,7 +36,6 @@ Task<void> ShareLoad::set_up() {
   verdict_.fail("the topic of the share group cannot be created");
 }
 
-/// Fails until a cluster that an earlier release has founded is upgraded.
 Task<void> ShareLoad::configure(KafkaSession& session) {
   kafka::AlterConfigsRequest request;
   request.resources.push_back({kafka::ResourceKind::group,
@@ -226,14 +225,6 @@ Task<bool> ShareLoad::is_drained(KafkaSession& session) {
       partitions&& std::ranges::all_of(described, [](const auto& each) { return each.lag == 0; });
 }
 
-/// A run may end before the upgrade that it has planned.
-Task<bool> ShareLoad::lacks_share_groups(KafkaSession& session) {
-  if (is_configured_) co_return false;
-  const auto response =
-      co_await session.ask<kafka::ApiVersionsResponse>(session.some_node(), kafka::ApiVersionsRequest());
-  co_return response && response->finalized_features_epoch < int64_t{log::share_groups_level};
-}
-
 Task<void> ShareLoad::final_check() {
   const Instant until = now() + share_check_limit;
   KafkaSession operator_session(cluster_, 0, random_.next(), share_patience, operations_);
@@ -245,7 +236,7 @@ Task<void> ShareLoad::final_check() {
       while (!member.held.empty() && now() < until);
     }
     if (now() >= until) verdict_.fail("the share group does not get to the end of its topic");
-    if (verdict_.failed() || co_await lacks_share_groups(operator_session)) co_return;
+    if (verdict_.failed()) co_return;
   } while (!co_await is_drained(operator_session));
   for (size_t partition = 0; partition < partitions; ++partition)
     for (const auto& [offset, fate] : fates_[partition]) {

@@ -52,7 +52,6 @@ class ShareLoad : public Workload {
   Task<bool> fetch(Member& member, kafka::ShareSessionRequest asked);
   void confirm(const Member& member, const kafka::ShareSessionRequest& asked);
   void take(Member& member, const kafka::ShareFetchResponse::Partition& answered, Instant asked_at);
-  Task<bool> lacks_share_groups(KafkaSession& session);
   Task<bool> is_drained(KafkaSession& session);
 
   const int16_t deliveries_max_;
