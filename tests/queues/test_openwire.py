@@ -1,6 +1,5 @@
 """The port of OpenWire, with frames that are written by hand. ActiveMQ's own client is in extra/test_activemq.py."""
 
-import shutil
 import socket
 import struct
 
@@ -173,15 +172,8 @@ def test_amqp_and_stomp_have_activemqs_names_on_this_port(cluster):
     assert length(cluster, "left,right") == 1
 
 
-def test_a_setting_gives_the_names_to_older_ports_and_openwire_waits_for_its_feature_level(tmp_path):
+def test_a_setting_gives_the_names_to_older_ports(tmp_path):
     cluster = Cluster(tmp_path / "data", nodes=1, port_offset=OTHER_PORT_OFFSET, openwire_port=OPENWIRE_PORT,
                       stomp_port=STOMP_PORT, activemq_names="true")
     with cluster:
         assert Stomp(cluster).call("SEND", "x", destination="a,b") is None and length(cluster, "b") == 1
-    settings = cluster.data / "n1/node.toml"
-    newest = settings.read_text()
-    shutil.rmtree(settings.parent)  # as a cluster that an older version founds
-    settings.parent.mkdir()
-    settings.write_text("most_feature_level = 17\n" + newest)
-    with cluster:
-        assert b"feature level 18" in Client(cluster).refusal

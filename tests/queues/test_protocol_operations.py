@@ -1,8 +1,6 @@
-"""SQS, SNS, AMQP 1.0 and STOMP with logins, TLS, backups, and below their feature level."""
+"""SQS, SNS, AMQP 1.0 and STOMP with logins, TLS and backups."""
 
-import concurrent.futures
 import json
-import shutil
 import ssl
 
 import pika
@@ -114,24 +112,3 @@ def test_a_backup_has_delays_groups_subscriptions_and_local_queues(tmp_path):
         sns.publish(TopicArn=topic, Message="d", MessageGroupId="g")
         assert queue.bodies() == [*"abcd"] and queue.attributes()["VisibilityTimeout"] == "500"
         assert code_of(queue.delete_message, ReceiptHandle=old_handle) in ("InvalidParameterValue", "ReceiptHandleIsInvalid")
-
-
-def test_the_new_protocols_wait_for_their_feature_level(tmp_path):
-    with Cluster(tmp_path / "data", nodes=1) as cluster:
-        cluster.end()
-        settings = cluster.data / "n1" / "node.toml"
-        newest = settings.read_text()
-        shutil.rmtree(settings.parent)  # as a cluster that an older version founds
-        settings.parent.mkdir()
-        settings.write_text("most_feature_level = 13\n" + newest)
-        cluster.begin()
-        confirming(cluster).queue_declare("early")
-        confirming(cluster).basic_publish("", "early", "x")
-        with concurrent.futures.ThreadPoolExecutor(3) as pool:
-            early = [pool.submit(client("sqs", cluster).list_queues), pool.submit(connect_amqp1, cluster),
-                     pool.submit(confirming(cluster).queue_declare, "edge", arguments={"x-queue-type": "local"})]
-            assert all("feature level 14" in str(each.exception()) for each in early)
-        cluster.end()
-        settings.write_text(newest)
-        cluster.begin()
-        assert Queue(client("sqs", cluster), "early").bodies() == ["x"]

@@ -8,26 +8,6 @@
 
 namespace asterism::queues {
 
-inline constexpr FeatureLevel queues_feature_level = 13;
-/// SQS, SNS, AMQP 1.0 and STOMP, local queues, and all that queue.proto marks with it.
-inline constexpr FeatureLevel protocols_feature_level = 14;
-/// A queue remembers how far so many views have written.
-inline constexpr int sink_writers_max = 32;
-/// All that queue.proto marks with it.
-inline constexpr FeatureLevel waiting_copies_feature_level = 18, packs_feature_level = 18;
-inline constexpr FeatureLevel recalls_feature_level = 18, policies_feature_level = 18, poisons_feature_level = 18,
-                              plugin_exchanges_feature_level = 18, clients_feature_level = 18;
-inline constexpr FeatureLevel atomic_commits_feature_level = 18, large_bodies_feature_level = 18;
-/// OpenWire, and the envelopes of its messages.
-inline constexpr FeatureLevel openwire_feature_level = 18;
-/// Enqueue.is_dead_letter.
-inline constexpr FeatureLevel marked_dead_letters_feature_level = 19;
-/// A queue with the dead-letter strategy at-least-once keeps its dead letters until their targets take them.
-inline constexpr FeatureLevel kept_letters_feature_level = 19;
-/// TopologyChange.set_default_queue_type.
-inline constexpr FeatureLevel default_type_feature_level = 19;
-/// The pieces of a dead letter name its target.
-inline constexpr FeatureLevel named_pieces_feature_level = 19;
 /// Hold and CutRequest: a backup reads all queues as of one moment.
 inline constexpr FeatureLevel backup_cut_feature_level = 20;
 
@@ -52,6 +32,8 @@ inline constexpr Duration deduplication_time = 5min, lease_max = 12h;
 /// `status` names a message that has returned so often.
 inline constexpr uint64_t poison_returns = 100;
 inline constexpr int group_poisons_max = 4;
+/// A queue remembers how far so many views have written.
+inline constexpr int sink_writers_max = 32;
 /// Of a binding of a consistent-hash exchange.
 inline constexpr uint32_t hash_weight_max = 1'000'000;
 inline constexpr size_t vhosts_max = 1000;

@@ -1,10 +1,8 @@
-// Transfers whose debit is refused, on a whole cluster. Below atomic_commits_feature_level they leave a credit without
-// its debit, which is no loss: the order is still open.
+// Transfers whose debit is refused, on a whole cluster.
 #include <gtest/gtest.h>
 
 #include "node/test_services.h"
 #include "services/queues/amqp/client.h"
-#include "services/queues/limits.h"
 #include "services/queues/simulation/transfer_workload.h"
 #include "simulator/cluster.h"
 
@@ -27,13 +25,12 @@ Task<void> check_and_count(SimulatedCluster& cluster, Workload& workload, Outcom
 }
 
 /// "debits" has room for one message, and nobody takes it.
-Outcome run_at_level(FeatureLevel level) {
+Outcome run_transfers() {
   sim::Simulation simulation(1);
   Verdict verdict;
   JournalChecker checker(verdict);
   ClusterShape shape;
   shape.tuning.background_compaction = false;
-  shape.founders_level = level;
   std::unique_ptr<Workload> workload;
   SimulatedCluster cluster(simulation, shape, checker);
   const auto await = [&](Task<void> task) {
@@ -44,8 +41,8 @@ Outcome run_at_level(FeatureLevel level) {
     }(std::move(task), has_ended));
     ASSERT(simulation.run_until([&] { return has_ended; }, 120s));
   };
-  ASSERT(simulation.run_until([&] { return cluster.all_serving() && cluster.freshest()->cluster().level() == level; },
-                              60s));
+  ASSERT(simulation.run_until(
+      [&] { return cluster.all_serving() && cluster.freshest()->cluster().level() == newest_feature_level; }, 60s));
 
   workload = queues::make_transfer_workload(cluster, verdict, {.limited_queue = "debits"});
   await(workload->set_up());
@@ -59,14 +56,8 @@ Outcome run_at_level(FeatureLevel level) {
   return outcome;
 }
 
-TEST(RefusedTransfers, LeaveTheirCreditsAtAnEarlierLevel) {
-  const Outcome outcome = run_at_level(queues::atomic_commits_feature_level - 1);
-  EXPECT_EQ(outcome.failure, "");
-  EXPECT_GT(outcome.booked, outcome.debits);
-}
-
-TEST(RefusedTransfers, LeaveNothingOnceCommitsAreAtomic) {
-  const Outcome outcome = run_at_level(queues::atomic_commits_feature_level);
+TEST(RefusedTransfers, LeaveNothing) {
+  const Outcome outcome = run_transfers();
   EXPECT_EQ(outcome.failure, "");
   EXPECT_EQ(outcome.debits, 1U);
   EXPECT_EQ(outcome.booked, 1U);

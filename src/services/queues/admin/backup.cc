@@ -347,10 +347,8 @@ Task<Status> QueueBackup::restore_queue(proto::Definition definition, const Rest
     if (left.take(message)) continue;
     message.was_delivered = true;
     message.prepare_move();
-    if (message.is_of_version_2()) CO_TRY_STATUS(co_await broker_.check_protocols_level());
     if (session.sender().is_full()) CO_TRY_STATUS(co_await session.sender().make_room());
     if (message.is_large()) {
-      CO_TRY_STATUS(broker_.check_large_bodies_level());
       CO_TRY_STATUS(co_await session.sender().enqueue_large(name, message.encode(), large_body, receipt, exemption));
     } else {
       session.sender().enqueue(name, message.encode(), receipt, exemption);

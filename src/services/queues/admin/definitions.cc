@@ -35,7 +35,6 @@ struct ImportPlan {
   std::vector<TopologyStep> bindings{};
   std::map<Bytes, ImportedUser> users{};
   std::vector<TopologyStep> policies{};
-  FeatureLevel level = queues_feature_level;
 };
 
 /// Tries each item of a file on a copy of the topology, and changes nothing.
@@ -149,7 +148,6 @@ class ImportPlanner {
     TRY(const bool is_needed, trial_.needs(step.change));
     if (!is_needed) return {};
     TRY_STATUS(trial_.apply(0, step.change.SerializeAsString()));
-    plan.level = std::max(plan.level, level_of_change(step.change));
     steps.push_back(std::move(step));
     return {};
   }
@@ -276,7 +274,6 @@ class ImportPlanner {
     if (broker_.context.logins == nullptr) return "the cluster has no logins, and takes any user";
     if (!admin_.is_superuser() || !options_.vhost.empty())
       return "only a superuser imports users, with all virtual hosts";
-    if (broker_.context.member.cluster.level() < imported_passwords_feature_level) return "not all nodes are upgraded";
     if (broker_.context.access.role(user) != nullptr) return "a role has that name";
     return {};
   }
@@ -331,7 +328,6 @@ class ImportRun {
       : admin_(admin), broker_(admin.broker()), plan_(plan), deadline_(deadline) {}
 
   Task<Status> apply() {
-    CO_TRY_STATUS(co_await broker_.context.member.wait_for_level(plan_.level));
     for (const TopologyStep& step : plan_.before_queues) CO_TRY_STATUS(co_await change_topology(step));
     for (const QueueStep& step : plan_.queues) CO_TRY_STATUS(co_await declare(step));
     for (const TopologyStep& step : plan_.bindings) CO_TRY_STATUS(co_await change_topology(step));

@@ -48,10 +48,7 @@ void Consumers::end_head_start() {
   link_.deliverable.wake_all();
 }
 
-bool Consumers::must_plan_recall() const {
-  return is_held_back() && !recall_timer_.armed() &&
-         link_.broker.context.member.cluster.level() >= recalls_feature_level;
-}
+bool Consumers::must_plan_recall() const { return is_held_back() && !recall_timer_.armed(); }
 
 void Consumers::plan_recall() {
   const uint64_t last_waiting_tag = last_tag_ + inbox_.waiting_count();

@@ -81,8 +81,7 @@ Task<Result<Opening>> open_connection(Broker& broker, Pipeline& pipeline, Client
   opening.vhost = host.starts_with(vhost_prefix) ? host.substr(vhost_prefix.size()) : Topology::default_vhost;
   opening.frame_max = std::clamp<size_t>(open[2].count().value_or(UINT32_MAX), Frame::bytes_least, Frame::bytes_max);
   if (const auto ms = open[4].count(); ms > 0) opening.heartbeat = std::max<Duration>(*ms * 1ms / 2, heartbeat_least);
-  Status opened = co_await broker.open(opening.vhost);
-  if (opened) opened = co_await broker.check_protocols_level();
+  const Status opened = co_await broker.open(opening.vhost);
   Frame::append(pipeline.output(), 0, own_open(broker, !opened));
   if (!opened) Frame::append(pipeline.output(), 0, make::list(Type::close, {error_from(opened.error())}));
   pipeline.flush();

@@ -158,7 +158,6 @@ Task<Answer> subscribe_http(Call& call, Binding wanted) {
   const ServiceContext& context = call.endpoint.broker.context;
   CO_TRY_STATUS(check_http_attributes(call, wanted.decoded_arguments));
   CO_TRY_STATUS(call.check_disk());
-  CO_TRY_STATUS(co_await context.member.wait_for_level(http_subscriptions_feature_level));
   const Bytes token = to_hex(SecretRandom(context).bytes(token_bytes));
   CO_TRY(const bool needs_confirmation, co_await store_token(call, wanted, token));
   if (needs_confirmation) CO_TRY_STATUS(co_await enqueue_confirmation(call, wanted, token));

@@ -6,7 +6,6 @@
 
 namespace asterism::queues::aws {
 
-inline constexpr FeatureLevel http_subscriptions_feature_level = 18;
 /// No queue that SQS creates has such a name.
 inline constexpr BytesView http_queue_prefix = "sns.http.";
 /// Of the binding: the region for the ARNs in headers.

@@ -68,7 +68,6 @@ Task<Status> NeighbourQueues::act(std::string user, Kind kind, std::string name,
   Broker& broker = endpoint_->broker;
   const ServiceContext& context = broker.context;
   CO_TRY(std::optional<Principal> role, acting_role(context.access, context.logins != nullptr, user));
-  CO_TRY_STATUS(co_await broker.check_protocols_level());
   Session session(broker, {.vhost = Bytes(Topology::default_vhost), .user = std::move(role)});
   const NodeInfo* self = context.member.cluster.node(context.self);
   const Address address = self != nullptr ? self->client_address("sqs") : Address();

@@ -276,7 +276,6 @@ Task<Checked<void>> distribute(Call& call, const Topic& topic, std::span<const N
   co_await in_slices([&] { found = recipients_of(call, topic, notifications); });
   CO_TRY(std::vector<Recipient> recipients, std::move(found));
   CO_TRY_STATUS(co_await check_all_take_it(call, recipients));
-  const bool can_admit = call.endpoint.broker.context.member.cluster.level() >= waiting_copies_feature_level;
   Sender& sender = call.session.sender();
   const auto receipt = std::make_shared<Receipt>();
   Slicer slicer;
@@ -285,7 +284,7 @@ Task<Checked<void>> distribute(Call& call, const Topic& topic, std::span<const N
       co_await slicer.after_call();
       if (sender.is_full()) CO_TRY_STATUS(co_await sender.make_room());
       sender.enqueue(recipient.queue, message_for(call, *notification, topic, recipient), receipt,
-                     {.has_shown_room = can_admit && recipient.has_shown_room});
+                     {.has_shown_room = recipient.has_shown_room});
     }
   }
   CO_TRY_STATUS(co_await sender.drain());

@@ -86,7 +86,6 @@ Task<Answer> serve_action(Endpoint& endpoint, HttpRequest& http, Request& reques
   const Action* action = action_of(request);
   if (action == nullptr)
     co_return fault("InvalidAction", "The action {} is not valid for this endpoint.", request.action);
-  CO_TRY_STATUS(co_await broker.check_protocols_level());
   const std::optional<Signature> signature = Signature::in(http);
   const auto header = [&](std::string_view name) {
     const std::string* value = http.header(name);

@@ -19,10 +19,4 @@ Task<Status> Broker::open(Bytes vhost) {
   co_return Status();
 }
 
-Status Broker::check_large_bodies_level() const {
-  if (context.member.cluster.level() >= large_bodies_feature_level) return {};
-  return fail(ErrorCode::too_large, "a message has at most {} MiB below feature level {}", inline_body_bytes_max >> 20,
-              large_bodies_feature_level);
-}
-
 }  // namespace asterism::queues

@@ -28,10 +28,6 @@ struct Broker {
   Task<Result<std::optional<Principal>>> log_in(Bytes user, Bytes password, Address from);
   /// Before a client uses the virtual host. Errors: not_found; timeout (the node is cut off, and has no local queues).
   Task<Status> open(Bytes vhost);
-  /// Errors: unsupported.
-  Task<Status> check_protocols_level() const { return context.member.wait_for_level(protocols_feature_level); }
-  /// Errors: too_large.
-  Status check_large_bodies_level() const;
   /// Says in the log that something which a client has asked for has no effect, once for each text. The text is a
   /// constant.
   void warn_once(std::string_view text) {

@@ -163,15 +163,14 @@ Result<Caretaker::Round> Caretaker::plan_round(const Records& records, uint64_t 
 Status Caretaker::plan_dead_letter(const Records& records, uint64_t number, const proto::Errand& errand,
                                    Round& round) const {
   TRY(const auto route, DeadLetterRoute::of(exchanges_.topology(), records, errand));
-  const bool may_park = member_.cluster.level() >= waiting_copies_feature_level;
   Bytes forwarded_to = errand.forwarded_to();
   for (const auto& [name, id] : route.targets()) {
     if (round.is_full()) return {};
     const proto::QueueName target = queue_name(errand.queue().vhost(), name, id);
     proto::Command::Forward& step = *round.commands.emplace_back(forwarding(number, forwarded_to)).mutable_forward();
     route.aim(step, target);
-    step.set_may_park(may_park);
-    if (may_park || exchanges_.topology().local_queue(target) != nullptr) step.set_group(groups_.group_of(target));
+    step.set_may_park(true);
+    step.set_group(groups_.group_of(target));
     forwarded_to = name;
     round.bytes += route.bytes();
   }

@@ -66,7 +66,6 @@ Result<Bytes> Clients::answer(BytesView encoded) const {
 }
 
 Task<Result<std::vector<proto::ClientConnection>>> Clients::list(proto::ClientsQuestion question) {
-  CO_TRY_STATUS(member_.cluster.check_active(clients_feature_level));
   std::vector<NodeId> nodes;
   for (const auto& [id, node] : member_.cluster.nodes()) {
     // All cores of a machine serve the ports of its first node.

@@ -18,7 +18,7 @@ class Clients {
   /// Registers the RPC. The member must outlive it.
   explicit Clients(Member& member);
 
-  /// Of the nodes that are up. Errors: too_large; unsupported, unavailable, timeout.
+  /// Of the nodes that are up. Errors: too_large; unavailable, timeout.
   Task<Result<std::vector<proto::ClientConnection>>> list(proto::ClientsQuestion question);
 
   /// Of this node. A link adds and removes itself.

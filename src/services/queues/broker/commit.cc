@@ -271,30 +271,21 @@ Task<Result<std::vector<bool>>> commit_despite_splits(ClientLink& link, const Tr
   }
 }
 
-/// The messages are stored before the settlements are sent. So a failure between them repeats work, and loses none.
-Task<Result<std::vector<bool>>> commit_in_steps(ClientLink& link, TransactionContent content) {
+/// A single settlement is atomic without staging.
+Task<Status> settle_directly(ClientLink& link, std::span<const Settlement> settlements) {
   Sender& sender = link.session.sender();
-  std::vector<std::shared_ptr<Receipt>> receipts;
-  for (const Publication& each : content.publications)
-    CO_TRY_STATUS(co_await link.session.publish(each, receipts.emplace_back(std::make_shared<Receipt>())));
-  if (!receipts.empty()) CO_TRY_STATUS(co_await sender.drain());
-  std::vector<bool> is_routed;
-  for (size_t i = 0; i < receipts.size(); ++i) {
-    CO_TRY_STATUS(check_receipt(*receipts[i], content.needs_queues && content.publications[i].needs_queue()));
-    is_routed.push_back(receipts[i]->is_routed);
-  }
-  for (const Settlement& each : content.settlements)
-    sender.settle(*each.delivery.holder, each.delivery.number, each.kind);
-  if (!link.broker.context.defects.has(defect::answer_before_settling)) CO_TRY_STATUS(co_await sender.drain());
-  co_return is_routed;
+  for (const Settlement& each : settlements) sender.settle(*each.delivery.holder, each.delivery.number, each.kind);
+  if (link.broker.context.defects.has(defect::answer_before_settling)) co_return Status();
+  co_return co_await sender.drain();
 }
 
 }  // namespace
 
 Task<Result<std::vector<bool>>> commit_transaction(ClientLink& link, TransactionContent content) {
-  const bool is_one_step = content.publications.empty() && content.settlements.size() <= 1;
-  if (is_one_step || link.broker.context.member.cluster.level() < atomic_commits_feature_level)
-    co_return co_await commit_in_steps(link, content);
+  if (content.publications.empty() && content.settlements.size() <= 1) {
+    CO_TRY_STATUS(co_await settle_directly(link, content.settlements));
+    co_return std::vector<bool>();
+  }
   link.session.sender().flush();  // the client's earlier commands come first
   Result<std::vector<bool>> is_routed = co_await commit_despite_splits(link, content, /*knows_local_queues=*/false);
   if (!is_routed && is_routed.error().code == ErrorCode::not_found) {

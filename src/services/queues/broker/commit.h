@@ -20,8 +20,8 @@ struct TransactionContent {
 };
 
 /// Returns for each publication whether a queue has got it. Errors: those of Session; too_large (a queue is full, or
-/// local to a node that is down), not_found. After any error the caller requeues or keeps the deliveries. Below
-/// atomic_commits_feature_level some messages may be stored then. Only a node that stops may destroy the task.
+/// local to a node that is down), not_found. After any error the caller requeues or keeps the deliveries. Only a
+/// node that stops may destroy the task.
 Task<Result<std::vector<bool>>> commit_transaction(ClientLink& link, TransactionContent content);
 
 }  // namespace asterism::queues

@@ -7,8 +7,6 @@
 
 namespace asterism::queues {
 
-FeatureLevel level_of_change(const proto::TopologyChange& change);
-
 class Exchanges {
  public:
   /// Registers the section.
@@ -19,7 +17,7 @@ class Exchanges {
   const Topology& topology() const { return topology_; }
   /// Afterwards topology() has all changes that were acknowledged before the call. Errors: timeout.
   Task<Status> refresh(Duration limit = request_limit);
-  /// A change that changes nothing writes nothing. Errors: those of Topology::needs; unsupported, unavailable, timeout.
+  /// A change that changes nothing writes nothing. Errors: those of Topology::needs; unavailable, timeout.
   Task<Status> change(proto::TopologyChange change);
   Task<Status> unbind_deleted(const proto::QueueName& queue);
 

@@ -100,7 +100,6 @@ QueueGroups::QueueGroups(Member& member, Exchanges& exchanges, Discards& discard
             .folder = "queues",
             .groups = group_count,
             .rpc_method = method::groups,
-            .level = queues_feature_level,
             .has_node_groups = true,
             .splitting = group_count,
             .groups_least = static_cast<uint32_t>(settings.number(queue_groups_setting).value_or(0)),

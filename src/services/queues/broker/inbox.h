@@ -50,8 +50,7 @@ class Inbox {
   void start(Consumer& consumer);
   void set_window(Consumer& consumer, uint32_t window, std::optional<uint64_t> limit = {});
   /// For the consumers that acknowledge: closes their windows, and returns the messages that wait for them or are on
-  /// their way to their places, unmarked. Returns the tags of those for which any waited. Needs
-  /// recalls_feature_level.
+  /// their way to their places, unmarked. Returns the tags of those for which any waited.
   std::set<Bytes> recall();
   /// Gives back what waits for it, and erases it. `requeue` settles what the client has, which thus returns first.
   void end(Consumer& consumer, const std::function<void()>& requeue = [] {});

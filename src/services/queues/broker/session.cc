@@ -255,7 +255,6 @@ Task<Result<proto::QueueInfo>> Session::declare_queue(QueueDeclaration declarati
   const bool takes_default_type = declaration.takes_default_type;
   CO_TRY(const proto::Definition wanted, prepare_queue(std::move(declaration)));
   CO_TRY_STATUS(broker_.exchanges.topology().vhost(vhost()));
-  if (is_of_version_2(wanted.policy())) CO_TRY_STATUS(co_await broker_.check_protocols_level());
   proto::Command command = command_about(wanted.queue().name());
   *command.mutable_declare()->mutable_definition() = wanted;
   CO_TRY(proto::Outcome outcome, co_await declare_when_free(std::move(command), takes_default_type));
@@ -425,11 +424,8 @@ Task<Status> Session::unbind(proto::Binding binding) {
 
 Task<Status> Session::check_publish(const Publication& publication) {
   const Bytes& name = publication.exchange;
-  if (!publication.large_body.empty()) {
-    CO_TRY_STATUS(broker_.check_large_bodies_level());
-    if (std::ranges::any_of(publication.routing_keys, DirectReplies::is_address))
-      co_return fail(ErrorCode::too_large, "a direct reply has at most {} MiB", inline_body_bytes_max >> 20);
-  }
+  if (!publication.large_body.empty() && std::ranges::any_of(publication.routing_keys, DirectReplies::is_address))
+    co_return fail(ErrorCode::too_large, "a direct reply has at most {} MiB", inline_body_bytes_max >> 20);
   if (name.empty()) {
     for (const Bytes& key : publication.routing_keys)
       if (!DirectReplies::is_address(key)) CO_TRY_STATUS(check(Permission::write, queue_resources, key));

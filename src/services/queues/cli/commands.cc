@@ -188,21 +188,10 @@ Status publish_lines(const std::function<Status(const std::vector<BytesView>&)>&
   }
 }
 
-/// Nodes of earlier releases lack the route publish-each, and take one message at a time.
 Result<json::object> publish_bodies(QueueCalls& calls, json::object request, const std::vector<BytesView>& bodies) {
   json::array& payloads = request["payloads"].emplace_array();
   for (const BytesView body : bodies) payloads.emplace_back(to_base64(body));
-  Result<json::object> answer = calls.ask("publish-each", request);
-  if (answer || answer.error().code != ErrorCode::unsupported) return answer;
-  request.erase("payloads");
-  size_t published = 0;
-  for (; published < bodies.size(); ++published) {
-    request["payload"] = to_base64(bodies[published]);
-    const Result<json::object> one = calls.ask("publish", request);
-    if (!one) return json::object{{"published", published}, {"refusal", one.error().message}};
-    if (one->at("routed") != true) break;
-  }
-  return json::object{{"published", published}};
+  return calls.ask("publish-each", request);
 }
 
 /// Why a message of the answer was not published.

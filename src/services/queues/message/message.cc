@@ -130,7 +130,9 @@ Bytes Message::encode() const {
   out.u8(was_delivered ? 1 : 0);
   out.varint(ttl_ms ? *ttl_ms + 1 : 0);
   for (const BytesView part : {exchange, routing_key, properties, body}) out.sized(part);
-  if (!is_of_version_2()) return bytes;
+  const bool has_optional_fields = !group.empty() || !deduplication_id.empty() || due_us || earlier_deliveries > 0 ||
+                                   !envelope.empty() || is_large();
+  if (!has_optional_fields) return bytes;
   out.varint(due_us ? static_cast<uint64_t>(*due_us) + 1 : 0);
   out.varint(earlier_deliveries);
   for (const BytesView part : {group, deduplication_id, envelope}) out.sized(part);
@@ -139,11 +141,6 @@ Bytes Message::encode() const {
   out.varint(large_body_bytes);
   out.varint(large_body_id);
   return bytes;
-}
-
-bool Message::is_of_version_2() const {
-  return !group.empty() || !deduplication_id.empty() || due_us || earlier_deliveries > 0 || !envelope.empty() ||
-         is_large();
 }
 
 void Message::prepare_move() {

@@ -63,8 +63,6 @@ struct Message {
   std::optional<uint64_t> ttl_ms{};
   bool was_delivered = false;  // perhaps, before it came into its queue: it is from a backup
 
-  // These need protocols_feature_level.
-
   /// The messages of a group are delivered in order, and to one consumer at a time.
   BytesView group{};
   /// A queue takes one message with this id within deduplication_time.
@@ -74,19 +72,17 @@ struct Message {
   uint64_t earlier_deliveries = 0;  // by the queue whose dead letter it is
   /// What only its own protocol can express. It begins with one of the letters below.
   BytesView envelope{};
-  static constexpr char amqp_1_envelope = 'A', sqs_envelope = 'S';
-  static constexpr char openwire_envelope = 'O';  // needs openwire_feature_level
+  static constexpr char amqp_1_envelope = 'A', sqs_envelope = 'S', openwire_envelope = 'O';
 
-  /// It counts as arriving when it is due, so its time to live begins then. Needs plugin_exchanges_feature_level.
+  /// It counts as arriving when it is due, so its time to live begins then.
   bool arrives_when_due = false;
 
   /// Of a large body, which travels and lies apart: `body` is empty then. The id names its pieces in the message's
-  /// group. They need large_bodies_feature_level.
+  /// group.
   uint64_t large_body_bytes = 0, large_body_id = 0;
 
   bool is_large() const { return large_body_bytes > 0; }
   uint64_t body_bytes() const { return is_large() ? large_body_bytes : body.size(); }
-  bool is_of_version_2() const;
   /// For a message that goes from one queue to another, which must neither drop it as a duplicate nor delay it anew.
   void prepare_move();
   /// Errors: corrupt.

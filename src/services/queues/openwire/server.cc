@@ -45,7 +45,6 @@ Task<Result<std::optional<Principal>>> log_in(Broker& broker, const ConnectionIn
     co_return fail(ErrorCode::invalid_argument, "a client id has 1 to {} bytes", name_bytes_max);
   CO_TRY(std::optional<Principal> user, co_await broker.log_in(info.user, info.password, std::move(from)));
   CO_TRY_STATUS(co_await broker.open(Bytes(Topology::default_vhost)));
-  CO_TRY_STATUS(co_await broker.context.member.wait_for_level(openwire_feature_level));
   co_return user;
 }
 

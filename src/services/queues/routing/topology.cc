@@ -459,7 +459,7 @@ void Topology::remove_vhost(const Bytes& name) {
   vhosts_.erase(name);
 }
 
-/// Empty until the first change, so that releases without queues can read the metadata. Then it begins with a version.
+/// Empty until the first change. Then it begins with a version.
 Bytes Topology::snapshot() const {
   if (!was_changed_) return {};
   proto::TopologySnapshot all;

@@ -3,7 +3,6 @@
 #include <set>
 
 #include "services/queues/amqp/client.h"
-#include "services/queues/limits.h"
 #include "services/queues/message/field_table.h"
 
 namespace asterism::queues {
@@ -12,7 +11,6 @@ namespace {
 
 /// A transfer takes an order, and sends it to "debits" and to "credits", which is often full. A clerk moves credits to
 /// "booked". In the end each order is either still in "orders", or once in "debits" and once in "credits" or "booked".
-/// Below atomic_commits_feature_level a transfer that fails may leave either message, which the clerk then books.
 class TransferWorkload final : public simulation::Workload {
  public:
   TransferWorkload(simulation::ClientView& cluster, simulation::Verdict& verdict, TransferPlan plan)
@@ -125,7 +123,6 @@ class TransferWorkload final : public simulation::Workload {
   }
 
   Task<Status> check_balance() {
-    const bool was_atomic = cluster_.founders_level() >= atomic_commits_feature_level;
     std::map<BytesView, std::multiset<Bytes>> found;
     for (const BytesView word : queue_words) {
       CO_TRY(found[word], co_await content_of(named(word)));
@@ -137,7 +134,7 @@ class TransferWorkload final : public simulation::Workload {
       const bool is_lost = open + debits < confirmed_.count(order) ||
                            std::min(debits, credits) < transferred_.count(order) ||
                            found["booked"].count(order) < booked_.count(order);
-      if (is_lost || (was_atomic && (open + debits > 1 || debits != credits)))
+      if (is_lost || open + debits > 1 || debits != credits)
         co_return fail(ErrorCode::corrupt, "the order {} is open {} times, and has {} debits and {} credits", order,
                        open, debits, credits);
     }

@@ -72,7 +72,6 @@ Task<Result<Greeting>> greet(Broker& broker, Pipeline& pipeline, ClientInput& in
   if (const Status opened = co_await broker.open(Bytes(Topology::default_vhost));
       !opened && opened.error().code != ErrorCode::not_found)
     co_return fail(opened.error());
-  CO_TRY_STATUS(co_await broker.check_protocols_level());
   // Most clients send the name of the machine.
   const BytesView host = frame->header("host").value_or("");
   greeting.vhost = broker.exchanges.topology().vhost(host) ? host : Topology::default_vhost;

@@ -3,6 +3,7 @@
 #include "services/queues/limits.h"
 #include "services/queues/store/policy.h"
 #include "services/queues/store/queues.h"
+#include "services/queues/store/replay.h"
 
 namespace asterism::queues {
 
@@ -158,7 +159,7 @@ Status Queues::add_message(uint64_t queue, const proto::Place& place, const Mess
 Status Queues::pack_backlog(Queue& queue, const proto::Place& place, size_t value_bytes) {
   proto::Lane& lane = *queue.state.mutable_lanes(static_cast<int>(place.priority()));
   const bool has_backlog = queue.state.ready_bytes() + queue.state.ready() * envelope_bytes >= packed_backlog_bytes_min;
-  const bool joins = has_backlog && value_bytes <= packed_value_bytes_max && effects_.level() >= packs_feature_level;
+  const bool joins = has_backlog && value_bytes <= packed_value_bytes_max && replay::packs_messages(effects_.level());
   const uint32_t count = joins ? lane.unpacked() + 1 : 0;
   const uint32_t bytes = joins ? lane.unpacked_bytes() + static_cast<uint32_t>(value_bytes) : 0;
   const bool is_full = bytes >= Messages::pack_bytes;

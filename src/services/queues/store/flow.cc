@@ -5,6 +5,7 @@
 #include "services/queues/limits.h"
 #include "services/queues/store/policy.h"
 #include "services/queues/store/queues.h"
+#include "services/queues/store/replay.h"
 
 namespace asterism::queues {
 
@@ -204,8 +205,8 @@ Status Queues::dead_letter(Queue& queue, const proto::Place& place, uint64_t bod
     return reason == Discard::rejected ? erase_settled(queue.id(), place) : erase_message(queue.id(), place);
   }
   // A queue that kept what its maximal length pushes out would have no maximal length.
-  const bool is_kept = effects_.level() >= kept_letters_feature_level && reason != Discard::maxlen &&
-                       keeps_dead_letters(queue.definition);
+  const bool is_kept =
+      replay::keeps_letters(effects_.level()) && reason != Discard::maxlen && keeps_dead_letters(queue.definition);
   if (!is_kept) return add_errand(errand);
   errand.set_body_bytes(body_bytes);
   return keep_letter(queue, errand);
@@ -297,7 +298,7 @@ Status Queues::send_dead_letter(proto::Errand& errand, const proto::Command::For
     arrival.mutable_enqueue()->set_large_body(message.large_body_id);
   }
   arrival.mutable_enqueue()->add_messages(message.encode());
-  arrival.mutable_enqueue()->set_is_dead_letter(effects_.level() >= marked_dead_letters_feature_level);
+  arrival.mutable_enqueue()->set_is_dead_letter(replay::marks_dead_letters(effects_.level()));
   arrival.mutable_enqueue()->set_is_admitted(step.keeper() != 0);
   const std::optional<uint32_t> group = step.has_group() ? std::optional(step.group()) : std::nullopt;
   if (!defects_.has(defect::drop_dead_letters))

@@ -79,13 +79,5 @@ TEST_F(KeptLetters, TheirQueueExpiresOnlyAfterThem) {
   EXPECT_FALSE(state());
 }
 
-TEST_F(KeptLetters, AreErrandsBelowTheirFeatureLevel) {
-  group.feature_level = kept_letters_feature_level - 1;
-  declare_keeper();
-  publish("a");
-  EXPECT_EQ(death_reasons(), "expired");
-  EXPECT_EQ(keepers(), 0U);
-}
-
 }  // namespace
 }  // namespace asterism::queues::queues_test

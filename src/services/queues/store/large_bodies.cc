@@ -2,6 +2,7 @@
 #include "engine/base/hash.h"
 #include "services/queues/limits.h"
 #include "services/queues/store/queues.h"
+#include "services/queues/store/replay.h"
 
 namespace asterism::queues {
 
@@ -69,7 +70,7 @@ Result<uint64_t> Queues::send_body(uint64_t id, const proto::Command::Forward& s
   proto::Command command;
   command.mutable_piece()->set_large_body(copy);
   // A group that has split passes the pieces on by it.
-  if (effects_.level() >= named_pieces_feature_level) *command.mutable_queue() = step.target();
+  if (replay::names_target_of_pieces(effects_.level())) *command.mutable_queue() = step.target();
   for (uint32_t index = 0; index < body.pieces(); ++index) {
     TRY(*command.mutable_piece()->mutable_content(), records_.get_existing(key::body_piece(id, index)));
     TRY_STATUS(send_or_park(command, step.group()));

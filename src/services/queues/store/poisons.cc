@@ -1,6 +1,7 @@
 // Messages that keep returning, as the head of the group notes them for operators.
 #include "services/queues/limits.h"
 #include "services/queues/store/queues.h"
+#include "services/queues/store/replay.h"
 
 namespace asterism::queues {
 
@@ -10,7 +11,7 @@ static bool is_poison_at(const proto::Poison& poison, const proto::Place& place)
 
 /// A message that finds no room is noted at a later return.
 Status Queues::note_poison(const Queue& queue, const proto::Place& place, uint64_t returns) {
-  if (effects_.level() < poisons_feature_level) return {};
+  if (!replay::notes_poisons(effects_.level())) return {};
   auto& poisons = *records_.change_head().mutable_poisons();
   for (proto::Poison& each : poisons) {
     if (each.queue().id() != queue.id()) continue;

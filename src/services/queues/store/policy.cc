@@ -122,11 +122,6 @@ Result<proto::Policy> policy_of(const proto::QueueName& queue, BytesView argumen
   return policy;
 }
 
-bool is_of_version_2(const proto::Policy& policy) {
-  return policy.delay_ms() > 0 || policy.deduplicates_by_group() || !policy.selector().empty() ||
-         !policy.redrive_queue().empty();
-}
-
 bool refuses_overflow(const proto::Policy& policy) {
   return policy.overflow() != proto::Policy::DROP_HEAD && (policy.has_max_length() || policy.has_max_length_bytes());
 }

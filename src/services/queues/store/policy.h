@@ -16,8 +16,6 @@ inline constexpr BytesView priorities_argument = "x-jms-priorities", selector_ar
 /// Unknown arguments are ignored, as in RabbitMQ. Errors: corrupt; invalid_argument, which names the argument.
 Result<proto::Policy> policy_of(const proto::QueueName& queue, BytesView arguments);
 
-/// Whether nodes below protocols_feature_level would understand it otherwise.
-bool is_of_version_2(const proto::Policy& policy);
 /// Whether the queue has a maximal length, and refuses messages beyond it.
 bool refuses_overflow(const proto::Policy& policy);
 /// With so many more ready messages and bytes.

@@ -6,7 +6,7 @@
 #include <random>
 
 #include "services/queues/limits.h"
-#include "services/queues/store/test_replica.h"
+#include "services/queues/store/test_random_commands.h"
 
 namespace asterism::queues::queues_test {
 
@@ -409,71 +409,6 @@ TEST_F(QueueStore, TheIdOfALocalQueueIsUsedOnce) {
   EXPECT_EQ(group.take(local).error().code, ErrorCode::wrong_epoch);
 }
 
-/// What version 2 adds.
-proto::Command random_addition(std::mt19937& random, uint64_t holder, uint64_t step,
-                               std::vector<proto::Handle>& handles) {
-  const std::string queue(1, static_cast<char>('a' + random() % 3));
-  proto::Command command = about(queue);
-  const uint32_t choice = random() % 100;
-  if (choice < 50) {
-    const auto priority = static_cast<uint8_t>(random() % 3);
-    const Bytes properties = Properties{.priority = priority}.encode(), id = std::to_string(random() % 50);
-    Message message{
-        .properties = properties, .body = "body", .priority = priority, .group = BytesView("xy").substr(random() % 3)};
-    if (random() % 4 == 0) message.deduplication_id = id;
-    if (random() % 4 == 0) message.due_us = 1'000'000 + static_cast<int64_t>(step * 3000 + random() % 50'000);
-    command.mutable_enqueue()->add_messages(message.encode());
-  } else if (choice < 55) {
-    command = consumption(queue, {holder, step}, 1 + random() % 3);
-    command.mutable_consume()->set_selector(fmt::format("JMSPriority = {}", random() % 3));
-  } else if (choice < 80 || handles.empty()) {
-    proto::Command::Receive& wanted = *command.mutable_receive();
-    wanted.set_most(1 + random() % 3);
-    wanted.set_lease_ms(random() % 60);
-    wanted.set_deliveries_max(random() % 3);
-    wanted.set_dead_letter_queue("dead");
-    if (random() % 4 == 0) wanted.set_attempt("attempt");
-  } else {
-    auto& change = *command.mutable_change_leases()->add_changes();
-    *change.mutable_handle() = handles[handles.size() - 1 - random() % std::min<size_t>(handles.size(), 5)];
-    if (random() % 2 == 0) change.set_lease_ms(random() % 60);
-  }
-  return command;
-}
-
-proto::Command random_command(std::mt19937& random, uint64_t holder, uint64_t step, const Records& records) {
-  const std::string queue(1, static_cast<char>('a' + random() % 3));
-  proto::Command command = about(queue);
-  const auto found = records.holders().find(holder);
-  const uint64_t latest = found != records.holders().end() ? found->second.deliveries() : 0;
-  const uint64_t recent = latest - std::min<uint64_t>(latest, random() % 4);
-  const FieldTable kinds[] = {{},
-                              {{number("x-max-priority", 2), number("x-max-length", 5), to_dead_letters}},
-                              {{number("x-message-ttl", 30), number("x-expires", 200), number("x-delivery-limit", 1)}},
-                              {{{"x-single-active-consumer", Field::of_flag(true)}}}};
-  const uint32_t choice = random() % 100;
-  if (choice < 8) return declaration(queue, kinds[random() % std::size(kinds)]);
-  if (choice < 16) return consumption(queue, {holder, step}, 1 + random() % 3, static_cast<int64_t>(random() % 2));
-  if (choice < 50) return settlement(holder, static_cast<Settle::Kind>(random() % 4), {recent});
-  if (choice < 80) {
-    command.mutable_enqueue()->add_messages(
-        Message{.properties = Properties().encode(), .body = "body", .priority = static_cast<uint8_t>(random() % 3)}
-            .encode());
-  } else if (choice < 82) {
-    command.mutable_delete_queue();
-  } else if (choice < 85) {
-    command.set_purge(true);
-  } else if (choice < 90) {
-    command.set_holder(holder);
-    command.set_get(2);
-  } else {
-    command.set_holder(holder);
-    command.mutable_cancel()->set_consumer(step - random() % step);
-    command.mutable_cancel()->set_after(recent);
-  }
-  return command;
-}
-
 /// The messages that stay ready or unacknowledged, such as those of a group that is locked for ever.
 uint64_t left_after_receiving_all(Replica& replica, BytesView queue) {
   proto::Command receiving = about(queue), touching = about(queue);
@@ -533,76 +468,6 @@ TEST(QueueStoreAtRandom, ARestartChangesNothingAndNothingIsLeftInTheEnd) {
     EXPECT_EQ(steady.queues->records().head().backlog_bytes(), 0u) << "seed " << seed;
     EXPECT_EQ(steady.map.size(), 1u) << "seed " << seed;
   }
-}
-
-/// What both replicas tell, without the fields by which one of them packs.
-Bytes without_packing(Result<proto::Outcome> outcome) {
-  if (!outcome) return outcome.error().message;
-  for (proto::Lane& lane : *outcome->mutable_queue()->mutable_state()->mutable_lanes()) {
-    lane.clear_unpacked();
-    lane.clear_unpacked_bytes();
-  }
-  return outcome->SerializeAsString();
-}
-
-Bytes all_browsed(const Replica& replica, BytesView queue) {
-  proto::Question question;
-  *question.mutable_queue() = about(queue).queue();
-  question.mutable_browse()->set_with_delayed(true);
-  Bytes all;
-  for (auto page = replica.queues->answer(question); page && *page; page = replica.queues->answer(question)) {
-    for (const Bytes& message : (*page)->messages()) all += message;
-    if (!(*page)->has_rest()) break;
-    *question.mutable_browse() = (*page)->rest();
-  }
-  return all;
-}
-
-TEST(QueueStoreAtRandom, PacksChangeNoOutcomeAndNoDelivery) {
-  size_t most_packs = 0;
-  for (uint32_t seed = 1; seed <= 12; ++seed) {
-    std::mt19937 random(seed);
-    Replica packing, plain;
-    // The backlog of an earlier release is followed by packs.
-    packing.feature_level = plain.feature_level = packs_feature_level - 1;
-    std::vector<proto::Handle> handles;
-    constexpr uint64_t holder = 1;
-    const auto take = [&](const proto::Command& command) {
-      const Result<proto::Outcome> outcome = packing.take(command);
-      ASSERT_EQ(without_packing(outcome), without_packing(plain.take(command))) << "seed " << seed;
-      for (int i = 0; outcome && i < outcome->leased_size(); ++i) handles.push_back(outcome->leased(i).handle());
-    };
-    take(opening(holder));
-    for (uint64_t step = 1; step <= 500; ++step) {
-      proto::Command command = random() % 3 < seed % 3 ? random_addition(random, holder, step, handles)
-                                                       : random_command(random, holder, step, plain.queues->records());
-      if (command.has_enqueue()) {
-        const Bytes given = command.enqueue().messages(0);
-        Message message = Message::decode(given).value();
-        for (int i = 0; i < 20; ++i) {
-          const Bytes body = fmt::format("{} {} {}", step, i, Bytes(random() % 12'000, 'x'));
-          message.body = body;
-          command.mutable_enqueue()->add_messages(message.encode());
-        }
-      }
-      take(command);
-      for (Replica* each : {&packing, &plain}) each->pass(static_cast<int64_t>(step % 7));
-      if (step == 50) packing.feature_level = packs_feature_level;
-      if (step % 37 == 0) packing.restart();
-      if (step % 25 != 0) continue;
-      proto::Question deliveries;
-      deliveries.set_holder(holder);
-      deliveries.set_deliveries_after(0);
-      const auto delivered = [&](const Replica& replica) {
-        return replica.queues->answer(deliveries).value().value_or(proto::Answer()).SerializeAsString();
-      };
-      ASSERT_TRUE(delivered(packing) == delivered(plain)) << "seed " << seed;
-      for (const char* queue : {"a", "b", "c"}) ASSERT_TRUE(all_browsed(packing, queue) == all_browsed(plain, queue));
-      most_packs = std::max(most_packs, packing.queues->records().first_pairs(key::of(key::pack), "", 100)->size());
-      ASSERT_TRUE(plain.queues->records().first_pairs(key::of(key::pack), "", 1)->empty());
-    }
-  }
-  EXPECT_GT(most_packs, 20u);
 }
 
 TEST_F(QueueStore, DeadLettersForAFullOutboxWaitInOrderAndHoldUpNoOthers) {
