@@ -84,8 +84,7 @@ Task<Status> restore_name(Store& store, BackupRecord head, BackupReader& in) {
   if (now && now->sequence > saved.sequence) {
     in.note(fmt::format("an IPNS name keeps its newer path {}; in the backup it has {}", now->value, saved.value));
     const std::optional<Cid> saved_head = latest_version(naming.name());
-    const bool has_heads = store.context().member.cluster.level() >= heads_feature_level;
-    if (!saved_head || !has_heads || !co_await has_lost_history(store, present)) co_return Status();
+    if (!saved_head || !co_await has_lost_history(store, present)) co_return Status();
     *naming.mutable_name() = present;
     naming.mutable_name()->set_head(saved_head->bytes());
   }

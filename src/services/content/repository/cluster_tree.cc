@@ -27,8 +27,6 @@ std::optional<uint64_t> session_of_staging(std::string_view name) {
 
 /// Those of other users may stay.
 Task<Status> remove_left_stagings(Store& store, std::string user, std::string directory) {
-  // Earlier releases chose a random name.
-  if (store.context().member.cluster.level() < moves_feature_level) co_return Status();
   const auto page = co_await store.files().list(user, directory.empty() ? "/" : directory, std::string(staging_prefix));
   if (!page) co_return Status();  // the export may create the directory, or need no right to read it
   for (const auto& [name, info] : page->entries) {

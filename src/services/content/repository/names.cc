@@ -37,13 +37,10 @@ Task<Result<bool>> apply_naming(Store& store, proto::Naming naming) {
 
 /// As apply_naming(), for a record that no commit has made: the key's history stays.
 Task<Result<bool>> replace_record(Store& store, proto::Name present, proto::Naming naming) {
-  // A commit below heads_feature_level has left only its record.
+  // A commit of an earlier release has stored no head, only its record.
   const bool may_be_of_commit = !present.has_head() && present.signed_us() != 0;
   const std::optional<Cid> committed = may_be_of_commit ? latest_version(present) : std::nullopt;
-  const Bytes head = committed ? committed->bytes() : present.head();
-  Member& member = store.context().member;
-  if (!head.empty()) CO_TRY_STATUS(co_await member.wait_for_level(heads_feature_level));
-  if (member.cluster.level() >= heads_feature_level) naming.mutable_name()->set_head(head);
+  naming.mutable_name()->set_head(committed ? committed->bytes() : present.head());
   co_return co_await apply_naming(store, std::move(naming));
 }
 

@@ -20,7 +20,6 @@ PinRequests::PinRequests(Repository& repository) : repository_(repository), task
 Task<Result<proto::PinRequest>> PinRequests::add(proto::PinRequest request, std::optional<proto::PinRequest> replaced) {
   CO_TRY(const Cid cid, Cid::decode(request.cid()));
   CO_TRY_STATUS(make_pin({}, {.cid = cid, .name = request.name()}));
-  CO_TRY_STATUS(co_await repository_.context.member.wait_for_level(requests_feature_level));
   request.set_created_us(repository_.context.clock.wall_now().us);
   ByteWriter id(*request.mutable_id());
   id.u64_be(static_cast<uint64_t>(request.created_us()));

@@ -96,8 +96,7 @@ Result<proto::Update> update_for(Repository& repository, const Caller& caller, c
   const Publication publication{.value = fmt::format("{}{}{}", version_prefix, version.cid, version_suffix),
                                 .ttl = 1min};
   TRY(*update.mutable_naming(), next_naming(key, present, publication, repository.context.clock.wall_now()));
-  if (repository.context.member.cluster.level() >= heads_feature_level)
-    update.mutable_naming()->mutable_name()->set_head(version.cid.bytes());
+  update.mutable_naming()->mutable_name()->set_head(version.cid.bytes());
   return update;
 }
 
@@ -214,7 +213,6 @@ Task<Result<Pruned>> prune(RequestBlocks& blocks, Caller caller, std::string key
   Repository& repository = blocks.repository();
   if (kept < 1 || kept > kept_versions_max)
     co_return fail(ErrorCode::invalid_argument, "1 to {} versions can be kept", kept_versions_max);
-  CO_TRY_STATUS(co_await repository.context.member.wait_for_level(heads_feature_level));
   CO_TRY(const proto::Key key, co_await find_key(repository.store, key_name));
   CO_TRY_STATUS(co_await check_commit(repository.store, caller, key.name()));
   CO_TRY(const PeerId name, PeerId::decode(key.id()));

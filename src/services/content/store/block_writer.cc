@@ -73,7 +73,7 @@ Task<Status> BlockWriter::add(Block block, std::optional<Payload> in_clone) {
     place.set_offset(in_clone->file_offset);
     place.set_prefix(block.bytes.substr(0, in_clone->begin));
     place.set_suffix(block.bytes.substr(in_clone->begin + in_clone->size));
-    put.set_moves(store_.context().member.cluster.level() >= moves_feature_level);
+    put.set_moves(true);
   } else if (block.bytes.size() <= indexed_bytes_max) {
     put.set_data(std::move(block.bytes));
   } else {
@@ -175,7 +175,7 @@ Task<Result<proto::Outcome>> BlockWriter::send(proto::Write write) {
     session_ = store_.context().random.next() | 1;
     store_.keep_session(session_);
     write.set_opens(true);
-    write.set_claims(store_.context().member.cluster.level() >= claims_feature_level);
+    write.set_claims(true);
   }
   write.set_session(session_);
   const bool has_blocks = !write.puts().empty();

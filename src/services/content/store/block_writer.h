@@ -38,8 +38,7 @@ class BlockWriter final : public BlockSink {
   Task<Status> settle();
   /// Keeps a block that is stored, and all below it.
   Task<Status> touch(Multihash hash);
-  /// Writes the bytes that a block has in its pack into a new pack, where it lies after flush() or finish(). Needs
-  /// moves_feature_level.
+  /// Writes the bytes that a block has in its pack into a new pack, where it lies after flush() or finish().
   Task<Status> move(Bytes hash, proto::Place from, Bytes packed);
   /// 0 until a call has opened it.
   uint64_t session() const { return session_; }

@@ -110,8 +110,7 @@ class WasteWatch {
 Task<Status> collect_all(Store& store, TellCollected tell) {
   // This also moves the start of later searches behind the removed keys.
   CO_TRY_STATUS(co_await collect_older(store, {INT64_MAX}, tell));
-  if (store.context().member.cluster.level() >= claims_feature_level)
-    CO_TRY_STATUS(co_await collect_unclaimed(store, tell));
+  CO_TRY_STATUS(co_await collect_unclaimed(store, tell));
   // This comes first too, since it needs no space.
   CO_TRY_STATUS(co_await remove_unused_packs(store));
   CO_TRY_STATUS(co_await rewrite_sparse_packs(store));

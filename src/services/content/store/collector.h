@@ -7,8 +7,7 @@ namespace asterism::content {
 
 /// Gets each portion of the blocks that were removed. Its error ends the collection.
 using TellCollected = std::function<Task<Status>(std::vector<Multihash>)>;
-/// Removes all blocks that neither a pin nor a request that still adds needs, and then the sparse packs. Below
-/// claims_feature_level all that was added or unpinned since such a request began stays.
+/// Removes all blocks that neither a pin nor a request that still adds needs, and then the sparse packs.
 /// Errors: those of Store and of FileAccess.
 Task<Status> collect_all(Store& store, TellCollected tell);
 

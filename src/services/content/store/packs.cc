@@ -88,7 +88,6 @@ Task<Result<Bytes>> PackReader::read(proto::Place place, size_t block_bytes) {
 }
 
 Task<Status> rewrite_sparse_packs(Store& store) {
-  if (store.context().member.cluster.level() < moves_feature_level) co_return Status();
   CO_TRY(const std::set<uint64_t> sparse, co_await find_sparse_packs(store));
   std::vector<PackedBlock> moving;
   for (std::optional<Bytes> from = ""; from && !sparse.empty();) {

@@ -23,7 +23,7 @@ class PackReader {
 };
 
 /// Moves the blocks of each pack that they fill by less than four fifths into new packs, and so leaves it empty. It
-/// reads all records of blocks. It does nothing below moves_feature_level. Errors: those of Store and of FileAccess.
+/// reads all records of blocks. Errors: those of Store and of FileAccess.
 Task<Status> rewrite_sparse_packs(Store& store);
 
 }  // namespace asterism::content

@@ -40,8 +40,7 @@ Task<Result<Bytes>> answer_with(Member& member, const ServiceGroup& group, Bytes
 Store::Store(ServiceContext& context)
     : context_(context),
       group_(
-          context.member,
-          {.section = "content", .scope = content_scope, .folder = content_folder, .level = content_feature_level},
+          context.member, {.section = "content", .scope = content_scope, .folder = content_folder},
           [&context](StateStore& store, ShardId id) {
             return std::make_shared<ContentMachine>(store, id, context.defects);
           },

@@ -11,15 +11,9 @@
 
 namespace asterism::content {
 
-/// The section "content", its group, and the RPCs from 1100 on.
-inline constexpr FeatureLevel content_feature_level = 15;
-/// All that index.proto marks with it: the claims of sessions, the heads of histories, blocks that move, and
-/// requests to pin.
-inline constexpr FeatureLevel requests_feature_level = 18;
-inline constexpr FeatureLevel claims_feature_level = 18, heads_feature_level = 18, moves_feature_level = 18;
 inline constexpr const char *content_folder = "content", *content_scope = "content/index";
 
-/// Errors of all calls: unavailable, timeout, unsupported (the feature level), corrupt.
+/// Errors of all calls: unavailable, timeout, corrupt.
 class Store {
  public:
   static constexpr Duration patience = 20s;
