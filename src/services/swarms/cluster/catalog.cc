@@ -13,8 +13,7 @@ constexpr size_t own_trackers_max = 5;
 Catalog::Catalog(ServiceContext& context)
     : context_(context),
       group_(
-          context.member,
-          {.section = "swarms", .scope = catalog_scope, .folder = swarms_folder, .level = swarms_feature_level},
+          context.member, {.section = "swarms", .scope = catalog_scope, .folder = swarms_folder},
           [](StateStore& store, ShardId id) { return std::make_shared<CatalogMachine>(store, id); },
           [this](Bytes question) { return finished(group_.machine<CatalogMachine>()->answer(question)); }) {}
 
@@ -104,8 +103,8 @@ std::vector<std::string> Catalog::own_trackers(std::string_view key) const {
 
 void Catalog::set_link(CatalogEntry& entry, Magnet link) const {
   const std::vector<std::string> own = own_trackers("");
-  entry.uses_own_trackers = has_fetches_level() && !own.empty() && own.size() <= link.trackers.size() &&
-                            std::equal(own.begin(), own.end(), link.trackers.begin());
+  entry.uses_own_trackers =
+      !own.empty() && own.size() <= link.trackers.size() && std::equal(own.begin(), own.end(), link.trackers.begin());
   if (entry.uses_own_trackers) link.trackers.erase(link.trackers.begin(), link.trackers.begin() + std::ssize(own));
   entry.link = link.to_string();
 }

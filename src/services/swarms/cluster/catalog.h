@@ -8,12 +8,6 @@
 
 namespace asterism::swarms {
 
-/// The section "swarms", its group, and the RPCs below.
-inline constexpr FeatureLevel swarms_feature_level = 8;
-/// command::KeepFetch, and the last three fields of CatalogEntry.
-inline constexpr FeatureLevel fetches_feature_level = 13;
-/// command::Account::continues.
-inline constexpr FeatureLevel late_announces_feature_level = 18;
 inline constexpr const char *swarms_folder = "swarms", *catalog_scope = "swarms/catalog";
 
 namespace method {
@@ -55,7 +49,6 @@ class Catalog {
   void set_link(CatalogEntry& entry, Magnet link) const;
   /// With the cluster's present trackers, if it uses them. Errors: invalid_argument.
   Result<Magnet> link_of(const CatalogEntry& entry) const;
-  bool has_fetches_level() const { return context_.member.cluster.level() >= fetches_feature_level; }
 
  private:
   ServiceContext& context_;

@@ -113,14 +113,7 @@ Task<Status> CatalogBackup::propose(CatalogCommand command) {
 }
 
 Task<Status> CatalogBackup::restore_torrent(Bytes head, BackupReader& in) {
-  CO_TRY(CatalogEntry entry, CatalogEntry::decode(head));
-  // Replicas of an older version would drop the newer fields.
-  if (!catalog_.has_fetches_level()) {
-    CO_TRY(Magnet link, catalog_.link_of(entry));
-    catalog_.set_link(entry, std::move(link));
-    entry.repairs = false;
-    entry.peers.clear();
-  }
+  CO_TRY(const CatalogEntry entry, CatalogEntry::decode(head));
   CO_TRY(const std::optional<Bytes> content, co_await in.next_content());
   if (!content) co_return co_await propose(command::AddTorrent{.id = entry.id, .entry = entry});
   CO_TRY(StoredTorrent stored, StoredTorrent::decode(*content));

@@ -31,7 +31,7 @@ struct CatalogEntry {
   bool complete = false;            // whether the folder has all chosen files
   uint64_t revision = 0;            // set by the machine: the catalog's revision when the torrent was last added
   uint64_t metainfo_bytes = 0;      // set by the machine: the size of the StoredTorrent; 0 while only the link is known
-  // The fields below need fetches_feature_level. They are encoded only if they are set.
+  // The fields below are encoded only if they are set.
   bool uses_own_trackers = false;    // the cluster's present trackers come before those of `link`
   bool repairs = false;              // the fetch overwrites what differs in existing files
   std::vector<std::string> peers{};  // set by command::KeepFetch: compact addresses of the fetch's latest peers
@@ -131,7 +131,7 @@ struct CompleteTorrent {
   Bytes stored{};  // as in AddTorrent
 };
 
-/// Stores what a running fetch has learned. Needs fetches_feature_level. Errors: not_found (the torrent was removed,
+/// Stores what a running fetch has learned. Errors: not_found (the torrent was removed,
 /// added again or completed), too_large.
 struct KeepFetch {
   Bytes id{};
@@ -173,7 +173,7 @@ struct Account {
   std::string member{};
   Bytes torrent{};  // the id of a torrent of the cluster, or else the announced hash
   ClientTotals totals{};
-  /// The client has not started anew, so lower totals are those of a late announce. Needs late_announces_feature_level.
+  /// The client has not started anew, so lower totals are those of a late announce.
   bool continues = false;
 };
 

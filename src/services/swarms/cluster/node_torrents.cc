@@ -173,7 +173,7 @@ Task<void> NodeTorrents::keep_fetch(CatalogEntry entry, Torrent& torrent) {
     const auto is_new = [&](const Bytes& peer) { return std::ranges::count(entry.peers, peer) == 0; };
     const bool has_new_peers = context_.executor.now() >= peers_due_at && std::ranges::any_of(keep.peers, is_new);
     const bool has_new_metainfo = !has_metainfo && torrent.metainfo();
-    if (!catalog_.has_fetches_level() || (!has_new_peers && !has_new_metainfo)) continue;
+    if (!has_new_peers && !has_new_metainfo) continue;
     if (has_new_metainfo) keep.stored = StoredTorrent{.metainfo = torrent.metainfo()->encode()}.encode();
     const auto kept = co_await catalog_.group().propose(encode_command(keep), context_.executor.now() + catalog_limit);
     // The fetch has ended, or the catalog is full, which watch_fetch() reports.

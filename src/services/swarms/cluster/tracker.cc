@@ -101,8 +101,7 @@ Task<void> Tracker::load_once() {
     tasks_.spawn([](Tracker& self) -> Task<void> {
       std::vector<const NodeInfo*> others = self.catalog_.nodes_with("tracker", true);
       std::erase_if(others, [&](const NodeInfo* node) { return node->id == self.context_.self; });
-      others.resize(
-          self.context_.member.cluster.level() < swarms_feature_level ? 0 : std::min(others.size(), loaded_from_max));
+      others.resize(std::min(others.size(), loaded_from_max));
       auto answers =
           co_await call_nodes(self.context_, others, method::all_peers, "", self.context_.executor.now() + load_limit);
       for (Result<Bytes>& answer : answers)
@@ -114,8 +113,7 @@ Task<void> Tracker::load_once() {
 }
 
 void Tracker::share(BytesView swarm, const PeerTable::Entry& entry, bool completed) {
-  const Member& member = context_.member;
-  if (member.cluster.nodes().size() == 1 || member.cluster.level() < swarms_feature_level) return;
+  if (context_.member.cluster.nodes().size() == 1) return;
   append_change(unshared_, swarm, entry, completed, context_.executor.now());
   if (sharing_.armed()) return;
   sharing_.arm(context_.executor.now() + share_after, [this] {
@@ -201,8 +199,7 @@ Task<Result<Announced>> Tracker::admit_and_announce(std::string key, Announce re
         .member = member,
         .torrent = own != nullptr ? own->id : request.swarm,
         .totals = {.peer_id = request.peer_id, .uploaded = request.uploaded, .downloaded = request.downloaded},
-        .continues = request.event != Announce::Event::started &&
-                     context_.member.cluster.level() >= late_announces_feature_level};
+        .continues = request.event != Announce::Event::started};
     CO_TRY_STATUS(co_await catalog_.group().propose(encode_command(account), context_.executor.now() + count_limit));
   }
   co_return announce(request, host);

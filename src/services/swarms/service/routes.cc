@@ -329,8 +329,6 @@ Task<Status> SwarmRoutes::keep_known(CatalogEntry& entry, StoredTorrent& stored)
 SwarmRoutes::Answer SwarmRoutes::get(Order order) {
   CO_TRY_STATUS(order.may_add());
   CatalogEntry entry{.owner = order.user(), .only = order.texts("only"), .repairs = order.flag("repair")};
-  if (entry.repairs && !catalog_.has_fetches_level())
-    co_return fail(ErrorCode::unsupported, "the cluster repairs files when all its nodes run this version");
   CO_TRY(entry.folder, cluster_path(order.text("into")));
   CO_TRY(const Magnet link, parse_magnet(order.text("magnet")));
   StoredTorrent stored;
