@@ -8,9 +8,6 @@ namespace asterism::applications {
 
 /// The first restart is at once. The pauses before further ones double, until an instance has run for `steady_time`.
 constexpr Duration first_restart_pause = 100ms, longest_restart_pause = 10s, steady_time = 15s;
-/// Below restarts_feature_level only a failure can be reported, so a version that never starts fails after so many
-/// tries.
-constexpr size_t unreported_starts_max = 4;
 /// An instance that has been paused for so long is ended, so that its callers get an error.
 constexpr Duration pause_max = 5s;
 constexpr Duration holder_request_limit = 2s, renewal_gap_least = 20ms;
@@ -32,8 +29,6 @@ void Holder::drain() {
   is_drained_ = true;
   for (auto& [name, tenancy] : tenancies_) tenancy.news.wake_all();
 }
-
-bool Holder::can_report() const { return parts_.context.member.cluster.level() >= restarts_feature_level; }
 
 void Holder::wake() {
   if (parts_.processes.now() - last_sent_ >= renewal_gap_least) tasks_.spawn(renew());
@@ -99,7 +94,7 @@ Task<Status> Holder::step(const std::string& name, Tenancy& tenancy) {
     const bool paused_too_long = parts_.processes.now() - instance->lease_end() > pause_max;
     if (must_leave || is_superseded || paused_too_long) instance.reset();
   }
-  if (must_leave || !tenancy.failure.empty()) co_return co_await give_up(name, tenancy);
+  if (must_leave) co_return co_await give_up(name, tenancy);
   if (instance) note_trouble(name, tenancy);
   if (tenancy.trouble) co_return co_await report_trouble(tenancy);
   // A new version does not wait for the pause of the one before.
@@ -121,14 +116,11 @@ Task<Status> Holder::step(const std::string& name, Tenancy& tenancy) {
   co_return Status();
 }
 
-/// Releases the application, and reports its failure if it has one.
 Task<Status> Holder::give_up(const std::string& name, Tenancy& tenancy) {
   // Another node may start the application as soon as the release is applied.
   ASSERT(!tenancy.instance);
-  const command::Release release{
-      .name = name, .epoch = tenancy.epoch, .failure = tenancy.failure, .failed_version = tenancy.failed_version};
+  const command::Release release{.name = name, .epoch = tenancy.epoch};
   CO_TRY(const Record record, co_await parts_.registry.propose(release, deadline()));
-  tenancy.failure.clear();
   tenancy.crashes = 0;
   tenancy.paused_until = {};
   tenancy.trouble.reset();
@@ -143,28 +135,15 @@ void Holder::note_end(const std::string& name, Tenancy& tenancy) {
   const std::unique_ptr<Instance> instance = std::move(tenancy.instance);
   const Instance::End& end = *instance->end();
   const Instant now = parts_.processes.now();
-  const auto tell = [&](const char* outcome) {
-    const std::string told = fmt::format("{} {}: {}", name, outcome, end.why);
-    parts_.journal.add(name, parts_.context.clock.wall_now(), true, told);
-    return told;
-  };
-  if (!end.own_fault) {
-    tell("is restarted");
-    return;
-  }
+  std::string told = fmt::format("{} is restarted: {}", name, end.why);
+  parts_.journal.add(name, parts_.context.clock.wall_now(), true, told);
+  if (!end.own_fault) return;
   ++failures_;
   const bool is_new_version = std::exchange(tenancy.crashed_version, instance->version()) != instance->version();
   if (is_new_version || now - tenancy.started > steady_time) tenancy.crashes = 0;
   ++tenancy.crashes;
   if (tenancy.crashes == 1)
     parts_.context.log.warning("the application {0} has ended: see asterism app logs {0}", name);
-  const bool never_starts =
-      instance->ready_version() == 0 && (end.for_good || tenancy.crashes >= unreported_starts_max);
-  if (never_starts && !can_report()) {
-    tenancy.failure = tell("was stopped");
-    tenancy.failed_version = instance->version();
-    return;
-  }
   Duration pause{};
   for (size_t i = 1; i < tenancy.crashes && pause < longest_restart_pause; ++i)
     pause = std::clamp(2 * pause, first_restart_pause, longest_restart_pause);
@@ -172,7 +151,7 @@ void Holder::note_end(const std::string& name, Tenancy& tenancy) {
   tenancy.trouble = {.name = name,
                      .epoch = instance->epoch(),
                      .version = instance->version(),
-                     .error = tell("is restarted"),
+                     .error = std::move(told),
                      .has_ended = true};
 }
 
@@ -191,7 +170,6 @@ void Holder::note_trouble(const std::string& name, Tenancy& tenancy) {
 Task<Status> Holder::report_trouble(Tenancy& tenancy) {
   const command::Trouble trouble = *std::exchange(tenancy.trouble, std::nullopt);
   tenancy.troubled_at = parts_.processes.now();
-  if (!can_report()) co_return Status();
   const auto told = co_await parts_.registry.propose(trouble, deadline());
   if (told && trouble.error.empty()) tenancy.troubled_at.reset();
   co_return Status();

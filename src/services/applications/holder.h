@@ -36,11 +36,7 @@ class Holder {
     std::optional<command::Trouble> trouble{};
     std::optional<Instant> troubled_at{};
     Instant started{};  // of the instance
-    /// Why `failed_version` has failed for good, which happens only below restarts_feature_level. Cleared once the
-    /// registry knows.
-    std::string failure{};
-    uint64_t failed_version = 0;
-    WaitQueue news{};  // woken by renewals and by the instance
+    WaitQueue news{};   // woken by renewals and by the instance
     std::unique_ptr<Instance> instance{};
   };
 
@@ -56,7 +52,6 @@ class Holder {
   Task<Result<Release>> fetch(const Record& record);
   Task<Status> report_trouble(Tenancy& tenancy);
   void note_trouble(const std::string& name, Tenancy& tenancy);
-  bool can_report() const;
   void note_end(const std::string& name, Tenancy& tenancy);
   Instant deadline() const;
 

@@ -23,11 +23,11 @@ Instance::Instance(const InstanceParts& parts, const Record& record, Release rel
       news_(news),
       owner_(std::make_shared<Owner>(parts.links.account_of(name_, epoch_), Instant())),
       tasks_(parts.context.executor) {
-  owner_->on_overflow = [this] { ended("its mailboxes hold more than 256 MiB of messages", true); };
+  owner_->on_overflow = [this] { ended("its mailboxes hold more than 256 MiB of messages"); };
   program_ = std::make_shared<lua::Program>(parts.processes, owner_, static_cast<ProgramHost&>(*this),
                                             parts.context.clock, limits_of(release_), parts.context.random.next());
   if (const Status open = release_.port == 0 ? Status() : parts.fronts.keep_open(release_.port, name_); !open) {
-    ended(fmt::format("its port {} cannot be served: {}", release_.port, open.error().message), true);
+    ended(fmt::format("its port {} cannot be served: {}", release_.port, open.error().message));
     return;
   }
   if (release_.port != 0) tasks_.spawn(announce_port());
@@ -53,10 +53,10 @@ bool Instance::upgrade(const Record& record, Release release) {
   return true;
 }
 
-void Instance::ended(std::string why, bool for_good) {
+void Instance::ended(std::string why) {
   if (end_) return;
   program_->stop(Term::atom("shutdown"));
-  end_ = End{to_utf8(why.substr(0, Journal::line_bytes_max)), for_good};
+  end_ = End{to_utf8(why.substr(0, Journal::line_bytes_max))};
   news_.wake_all();
 }
 
@@ -85,7 +85,7 @@ void Instance::ready(uint64_t version) {
 
 void Instance::reject(uint64_t version, std::string_view why) {
   // The target of a rollback is not dropped in turn: it gets a fresh start.
-  if (version < ready_) return ended(std::string(why), false);
+  if (version < ready_) return ended(std::string(why));
   Random& random = parts_.context.random;
   rejection_ = Rejection{version, to_utf8(why.substr(0, Journal::line_bytes_max)), {random.next(), random.next()}};
   print(true, fmt::format("version {} is rejected: {}", version, rejection_->why));
@@ -192,7 +192,7 @@ Task<Result<std::optional<Bytes>>> Instance::read_state(Bytes key, bool may_reca
 /// be applied: only a new epoch keeps it from taking effect after later writes.
 std::unexpected<Error> Instance::fail_state_request(Error error) {
   if (error.code != ErrorCode::too_large) {
-    ended("its state cannot be reached: " + error.message, false);
+    ended("its state cannot be reached: " + error.message);
     end_->own_fault = false;
   }
   return fail(std::move(error));

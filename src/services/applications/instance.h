@@ -9,7 +9,6 @@ class Instance final : lua::ProgramHost {
  public:
   struct End {
     std::string why;
-    bool for_good = false;  // it has exceeded a limit, or cannot have its port
     bool own_fault = true;  // it lengthens the pause before the next start
   };
 
@@ -30,7 +29,7 @@ class Instance final : lua::ProgramHost {
   /// False if the release needs a restart.
   bool upgrade(const Record& record, Release release);
   /// Stops its processes. The first reason counts.
-  void ended(std::string why, bool for_good) override;
+  void ended(std::string why) override;
 
   uint64_t epoch() const { return epoch_; }
   uint64_t version() const { return version_; }

@@ -163,13 +163,13 @@ struct Ready {
 /// The holder has stopped its instance, and gives the application up.
 struct Release {
   std::string name{};
-  uint64_t epoch = 0;                        // of the sender's instance
+  uint64_t epoch = 0;  // of the sender's instance
+  // Only entries of earlier releases have these.
   std::string failure{};                     // why the application has failed for good; empty if it has not
   std::optional<uint64_t> failed_version{};  // the failure counts only if this is the present version
 };
 
-/// The holder reports why it restarts the application or a process of it, or that this has not recurred. Only at
-/// restarts_feature_level.
+/// The holder reports why it restarts the application or a process of it, or that this has not recurred.
 struct Trouble {
   std::string name{};
   uint64_t epoch = 0;      // of the sender's latest instance
@@ -233,7 +233,7 @@ struct Keys {
   Term after{};        // as the application gave it: a binary lists only later keys, any other term is ignored
 };
 
-/// For people, whether the application runs or not. Only at restarts_feature_level. Outcome: StateEntries.
+/// For people, whether the application runs or not. Outcome: StateEntries.
 struct Entries {
   std::string name{};
   Bytes prefix{};  // of the listed keys

@@ -33,11 +33,7 @@ RegistryGroup::RegistryGroup(Member& member, DropObjects drop_objects)
     : member_(member),
       drop_objects_(std::move(drop_objects)),
       group_(
-          member,
-          {.section = "applications",
-           .scope = "applications/",
-           .folder = "applications",
-           .level = applications_feature_level},
+          member, {.section = "applications", .scope = "applications/", .folder = "applications"},
           [this](StateStore& store, ShardId id) { return open(store, id); },
           [this](Bytes bytes) -> Task<Result<Bytes>> {
             CO_TRY(const Query query, decode_query(bytes));
@@ -149,7 +145,6 @@ Task<Result<StateKeys>> RegistryGroup::ask(query::Keys keys, Instant deadline) {
 }
 
 Task<Result<StateEntries>> RegistryGroup::ask(query::Entries entries, Instant deadline) {
-  CO_TRY_STATUS(member_.cluster.check_active(restarts_feature_level));
   CO_TRY(const Term outcome, co_await send_query(std::move(entries), deadline));
   co_return StateEntries::from(outcome);
 }

@@ -4,16 +4,10 @@
 #include <algorithm>
 
 #include "engine/base/time.h"
-#include "engine/cluster/feature_level.h"
 #include "front/service/service_settings.h"
 
 namespace asterism::applications {
 
-inline constexpr FeatureLevel applications_feature_level = 8;
-/// command::Trouble, query::Entries, files in subfolders, and process/relays.h.
-inline constexpr FeatureLevel restarts_feature_level = 13;
-/// Record::objects_id, command::Forget, and all of objects/.
-inline constexpr FeatureLevel objects_feature_level = 13;
 inline constexpr std::string_view resources = "applications";
 
 namespace method {

@@ -129,8 +129,7 @@ Status check_outcome(const AppOptions& options, const std::string& action, const
 Status wait_for_port(const AppOptions& options, const json::object& application) {
   if (integer_member(application, "port") == 0) return {};
   const auto open = ask_applications(options, "listen", {{"name", text_member(application, "name")}});
-  // Nodes of earlier releases lack the route.
-  if (open || open.error().code == ErrorCode::unsupported) return {};
+  if (open) return {};
   return fail(open.error().code, "{}, but {}", app_summary(application), open.error().message);
 }
 

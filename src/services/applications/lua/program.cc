@@ -63,7 +63,7 @@ class Program::Running final : public Process {
     }
     if (is_object && program_->host_ != nullptr) program_->host_->exited(number(), reason);
     if (number() != program_->main_ || program_->host_ == nullptr) return;
-    program_->host_->ended(reason.is(Term::Kind::binary) ? Bytes(reason.text()) : "exit " + to_string(reason), false);
+    program_->host_->ended(reason.is(Term::Kind::binary) ? Bytes(reason.text()) : "exit " + to_string(reason));
   }
 
   const std::shared_ptr<Program> program_;
@@ -159,7 +159,7 @@ Program::Running& Program::add_process(Sandbox::Coroutine coroutine) {
 Program::Running* Program::add_entry_process() {
   const auto coroutine = sandbox_.start();
   if (coroutine) return &add_process(*coroutine);
-  host_->ended(sandbox_.failure(), true);
+  host_->ended(sandbox_.failure());
   return nullptr;
 }
 
@@ -220,7 +220,7 @@ bool Program::run(Running& process) {
     node_.exit(process, Term::binary(verdict.empty() ? "an error in the handling of an error" : verdict));
   }
   check_memory();
-  if (!sandbox_.failure().empty() && host_ != nullptr) host_->ended(sandbox_.failure(), true);
+  if (!sandbox_.failure().empty() && host_ != nullptr) host_->ended(sandbox_.failure());
   return pause == Sandbox::Pause::interrupted;
 }
 

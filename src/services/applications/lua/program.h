@@ -19,8 +19,8 @@ class ProgramHost {
   virtual void print(bool error, std::string_view text) = 0;
   /// A supervised process has exited, and is restarted.
   virtual void troubled(std::string_view /*why*/) {}
-  /// `for_good`: the program as a whole has exceeded a limit. Otherwise the main process has exited.
-  virtual void ended(std::string why, bool for_good) = 0;
+  /// The main process has exited, or the program as a whole has exceeded a limit.
+  virtual void ended(std::string why) = 0;
   /// A process of Program::spawn_object has exited. Called outside of any turn.
   virtual void exited(uint64_t /*process*/, const Term& /*reason*/) {}
   /// Checks the permission for a name or {Name, Node}, and returns the address to use.

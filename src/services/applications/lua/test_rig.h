@@ -50,7 +50,7 @@ class Rig final : public ProgramHost, public Clock {
   void reject(uint64_t, std::string_view text) override { rejected = text; }
   void print(bool error, std::string_view text) override { (error ? errors : lines).emplace_back(text); }
   void troubled(std::string_view text) override { troubles.emplace_back(text); }
-  void ended(std::string text, bool) override { why = std::move(text); }
+  void ended(std::string text) override { why = std::move(text); }
   Result<Term> admit(const Term& address) override { return address; }
   void perform(Term, Callback<Term>) override {}
 

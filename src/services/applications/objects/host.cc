@@ -14,7 +14,7 @@ ObjectHost::ObjectHost(HostParts& parts, Claim& claim, std::shared_ptr<const Def
       owner_(std::make_shared<Owner>(parts.node.links.account_of(writer_name(), epoch), Instant())),
       tasks_(parts.node.context.executor) {
   const ServiceContext& context = parts.node.context;
-  owner_->on_overflow = [this] { ended("its mailboxes are full", true); };
+  owner_->on_overflow = [this] { ended("its mailboxes are full"); };
   program_ = std::make_shared<lua::Program>(parts.node.processes, owner_, static_cast<ProgramHost&>(*this),
                                             context.clock, limits_of(definition_->release), context.random.next());
   program_->start(lua::Program::Naming::none);
@@ -161,7 +161,7 @@ void ObjectHost::drain(Duration limit) {
 void ObjectHost::tidy() {
   if (is_stopped_) return;
   if (drain_end_ && now() > *drain_end_) return stop("the object was restarted");
-  if (!is_ready_ && now() - made_at_ > start_limit) return ended("its file takes too long to load", false);
+  if (!is_ready_ && now() - made_at_ > start_limit) return ended("its file takes too long to load");
   while (!is_stopped_ && !idle_.empty() && now() - idle_.front()->since > idle_limit) unload(*idle_.front());
   for (const auto& [number, slot] : by_process_) {
     if (slot->is_busy()) drop_expired_calls(*slot);
@@ -188,7 +188,7 @@ void ObjectHost::stop(std::string_view why) {
   news_.wake_all();
 }
 
-void ObjectHost::ended(std::string why, bool) {
+void ObjectHost::ended(std::string why) {
   if (is_stopped_) return;
   failure_ = to_utf8(why.substr(0, Journal::line_bytes_max));
   failed_at_ = now();
@@ -213,7 +213,7 @@ Task<void> ObjectHost::begin_waiting_calls() {
   co_return;
 }
 
-void ObjectHost::reject(uint64_t, std::string_view why) { ended(std::string(why), false); }
+void ObjectHost::reject(uint64_t, std::string_view why) { ended(std::string(why)); }
 
 void ObjectHost::print(bool error, std::string_view text) {
   parts_.node.journal.add(definition_->name, parts_.node.context.clock.wall_now(), error, text);

@@ -77,7 +77,7 @@ class ObjectHost final : lua::ProgramHost {
   void ready(uint64_t version) override;
   void reject(uint64_t version, std::string_view why) override;
   void print(bool error, std::string_view text) override;
-  void ended(std::string why, bool for_good) override;
+  void ended(std::string why) override;
   void exited(uint64_t process, const Term& reason) override;
   Result<Term> admit(const Term& address) override;
   void perform(Term request, Callback<Term> done) override;

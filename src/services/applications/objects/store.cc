@@ -112,7 +112,6 @@ Store::Store(Member& member, uint32_t groups_least)
                .folder = "applications",
                .groups = root_groups,
                .rpc_method = method::object_groups,
-               .level = objects_feature_level,
                .splitting = root_groups,
                .groups_least = groups_least,
                .on_growth = [this] { timer_news_.wake_all(); }},

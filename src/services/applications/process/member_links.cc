@@ -6,7 +6,7 @@ namespace asterism::applications {
 
 // A batch: varints of the sender's creation and session; then for each signal its application (sized), epoch (varint)
 // and frame (sized). The answer: the receiver's creation; then for each sender that must wait, its Backlog as one byte
-// followed by its application (sized together), and its epoch. Earlier releases find no application of such a name.
+// followed by its application (sized together), and its epoch.
 
 constexpr size_t batch_bytes_wanted = 256 << 10, member_unsent_bytes_max = 64 << 20, accounts_max = 4096;
 constexpr Duration batch_limit = 2s, member_probe_every = 500ms, backlog_probe_every = 20ms;
@@ -104,7 +104,6 @@ void MemberLinks::take_backlogs(NodeId id, Peer& peer, ByteReader in) {
     ByteReader told(in.sized());
     const auto backlog = static_cast<Backlog>(told.u8());
     const auto found = peer.senders.find(Sender(told.rest(), in.varint()));
-    // An earlier release tells of dropped messages instead, in another form.
     if (backlog > Backlog::stalled || found == peer.senders.end() || found->second.expired()) continue;
     peer.slowed.push_back(found->second.lock());
     peer.slowed.back()->elsewhere[id.value] = backlog;

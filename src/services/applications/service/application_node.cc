@@ -59,8 +59,7 @@ void ApplicationNode::relay(const std::string& node, const std::vector<Signal>& 
   const Member& member = context_.member;
   std::vector<std::string> others;
   for (const auto& [id, info] : member.cluster.nodes())
-    if (id != context_.self && member.liveness.up(id) && member.cluster.level() >= restarts_feature_level)
-      others.push_back(node_name(info));
+    if (id != context_.self && member.liveness.up(id)) others.push_back(node_name(info));
   relays_.open_route(node, std::move(others));
   for (const Signal& signal : signals) relays_.forward(signal, nullptr);
 }

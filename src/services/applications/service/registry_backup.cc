@@ -80,7 +80,6 @@ Task<Status> RegistryBackup::restore(RestoreOrder order, BackupReader& in) {
 
 /// Checks what a deployment would. Without `replace` it changes nothing.
 Task<Status> RegistryBackup::make_room(Record saved, bool replace) {
-  if (saved.objects_id != 0) CO_TRY_STATUS(co_await member_.wait_for_level(objects_feature_level));
   CO_TRY(const RecordList all, co_await registry_.ask(query::List(), deadline()));
   for (const Record& other : all.records)
     if (saved.port != 0 && other.port == saved.port && other.name != saved.name)

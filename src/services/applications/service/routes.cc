@@ -172,12 +172,8 @@ Task<Result<Term>> Routes::deploy(Asked asked) {
   for (size_t i = 0; i < release.files.items().size(); i += 2) {
     const std::string file(release.files[i].text());
     CO_TRY_STATUS(lua::check_syntax(file, release.files[i + 1].text()));
-    if (file.contains('/')) CO_TRY_STATUS(co_await context_.member.wait_for_level(restarts_feature_level));
   }
-  if (release.objects) {
-    CO_TRY_STATUS(co_await context_.member.wait_for_level(objects_feature_level));
-    command.objects_id = context_.random.between(1, INT64_MAX);
-  }
+  if (release.objects) command.objects_id = context_.random.between(1, INT64_MAX);
   if (!release.node.empty()) {
     CO_TRY(command.node, find_node(Term::binary(release.node)));
   }
