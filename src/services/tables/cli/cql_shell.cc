@@ -367,7 +367,7 @@ bool CqlShell::set_tracing(std::string_view word) {
 void CqlShell::show_trace(const CqlReply& traced) {
   if (!tracing_) return;
   const auto& id = traced.response.extras.tracing_id;
-  if (!id) return print_error("no trace: the cluster's feature level is too low");
+  if (!id) return print_error("no trace: the server sent none");
   const std::string uuid = to_text(tables::TypeKind::uuid, Bytes(id->begin(), id->end()));
   const auto events = ask(
       "SELECT source_elapsed AS microseconds, source, activity FROM system_traces.events WHERE session_id = " + uuid,

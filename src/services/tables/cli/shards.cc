@@ -105,7 +105,7 @@ ShardRow row_of(const Shards& shards, const boost::json::object& object) {
 void add_node(Shards& shards, const boost::json::object& node) {
   const std::string name = text_member(node, "name");
   shards.names[unsigned_member(node, "id")] = name;
-  if (node.contains("machine_name")) shards.machines[name] = text_member(node, "machine_name");
+  shards.machines[name] = text_member(node, "machine_name");
 }
 
 /// All pages, which may come from different versions of the metadata.

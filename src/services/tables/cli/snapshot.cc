@@ -70,8 +70,7 @@ std::vector<MachinePart> parts_by_machine(const boost::json::object& made) {
   for (const boost::json::value& value : array_member(made, "nodes")) {
     if (!value.is_object()) continue;
     const boost::json::object& node = value.get_object();
-    // A node of an earlier release is a machine of its own.
-    const std::string name = text_member(node, node.contains("machine_name") ? "machine_name" : "node");
+    const std::string name = text_member(node, "machine_name");
     auto part = std::ranges::find(parts, name, &MachinePart::name);
     if (part == parts.end()) part = parts.insert(part, {.name = name});
     part->files += integer_member(node, "files");

@@ -97,16 +97,16 @@ Task<Result<AntiEntropy::Hashes>> AntiEntropy::own_hashes(uint32_t table, TokenR
   co_return hashes;
 }
 
-// From purge_feature_level on, requests for hashes name a point in time, and answers end with Hashes::first_s.
+// Requests for hashes name a point in time, and answers end with Hashes::first_s.
 
-static Bytes encode_range(const RequestView& view, uint32_t table, TokenRange range, std::optional<int64_t> until_s) {
+static Bytes encode_range(const RequestView& view, uint32_t table, TokenRange range, int64_t until_s) {
   Bytes bytes;
   ByteWriter out(bytes);
   view.encode(out);
   out.u32_le(table);
   out.u64_le(static_cast<uint64_t>(range.after));
   out.u64_le(static_cast<uint64_t>(range.to));
-  if (until_s) out.u64_le(static_cast<uint64_t>(*until_s));
+  out.u64_le(static_cast<uint64_t>(until_s));
   return bytes;
 }
 
@@ -127,8 +127,7 @@ Task<Result<Bytes>> AntiEntropy::serve_hashes(RpcRequest request) {
   CO_TRY(const RequestView view, RequestView::decode(in));
   const uint32_t table = in.u32_le();
   const auto after = static_cast<int64_t>(in.u64_le()), to = static_cast<int64_t>(in.u64_le());
-  const bool purges = !in.at_end();
-  const int64_t until_s = purges ? static_cast<int64_t>(in.u64_le()) : purge_nothing;
+  const auto until_s = static_cast<int64_t>(in.u64_le());
   if (in.failed() || !in.at_end()) co_return fail(ErrorCode::corrupt, "a request for hashes is malformed");
   // Two replicas that both lost rows must not take one another for complete.
   if (service_.rebuilding() && !gave_up_lost_rows_)
@@ -139,22 +138,20 @@ Task<Result<Bytes>> AntiEntropy::serve_hashes(RpcRequest request) {
   Bytes reply;
   ByteWriter out(reply);
   for (uint64_t hash : hashes.leaves) out.u64_le(hash);
-  if (purges) out.u64_le(static_cast<uint64_t>(hashes.first_s));
+  out.u64_le(static_cast<uint64_t>(hashes.first_s));
   co_return reply;
 }
 
 Task<Result<AntiEntropy::Hashes>> AntiEntropy::hashes(NodeId node, const RequestView& view, uint32_t table,
                                                       TokenRange range, int64_t until_s, Instant deadline) {
   if (node == self_) co_return co_await own_hashes(table, range, until_s);
-  const bool purges = cluster_.level() >= purge_feature_level;
   CO_TRY(const Bytes reply,
-         co_await rpc_.call(node, rpc_method::range_hashes,
-                            encode_range(view, table, range, purges ? std::optional(until_s) : std::nullopt),
+         co_await rpc_.call(node, rpc_method::range_hashes, encode_range(view, table, range, until_s),
                             std::min(deadline, executor_.now() + rpc_timeout), RpcPriority::bulk));
   ByteReader in(reply);
   Hashes hashes;
   for (size_t i = 0; i < leaves; ++i) hashes.leaves.push_back(in.u64_le());
-  if (purges) hashes.first_s = static_cast<int64_t>(in.u64_le());
+  hashes.first_s = static_cast<int64_t>(in.u64_le());
   if (in.failed() || !in.at_end()) co_return fail(ErrorCode::corrupt, "malformed hashes");
   co_return hashes;
 }
@@ -225,7 +222,7 @@ bool AntiEntropy::spoil(Bytes& mutation) const {
 
 Task<Status> AntiEntropy::deliver(const RequestView& view, NodeId to, Bytes mutation, Instant deadline) {
   if (to != self_)
-    co_return co_await ReplicaService::bring(rpc_, cluster_, to, view, mutation,
+    co_return co_await ReplicaService::bring(rpc_, to, view, mutation,
                                              std::min(deadline, executor_.now() + rpc_timeout), RpcPriority::bulk);
   std::vector<Bytes> own;
   own.push_back(std::move(mutation));

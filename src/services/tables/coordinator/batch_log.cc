@@ -63,8 +63,7 @@ Bytes BatchLog::encode(std::span<const BytesView> mutations) {
 }
 
 Task<Status> BatchLog::store(uint64_t id, Bytes batch) {
-  if (cluster_.level() >= own_replicas_feature_level)
-    ByteWriter(batch).u64_le(static_cast<uint64_t>(executor_.clock().wall_now().us));
+  ByteWriter(batch).u64_le(static_cast<uint64_t>(executor_.clock().wall_now().us));
   std::vector<Replica::Change> changes;
   changes.push_back({batch_key(id), std::move(batch)});
   co_return co_await replica_.write_own(std::move(changes));

@@ -15,11 +15,8 @@
 
 namespace asterism::tables {
 
-/// Members drop old batches for shards that they do not hold, so a purge need not wait for such members.
-inline constexpr FeatureLevel own_replicas_feature_level = 18;
-
 /// Used by one core. Keys: batches table (u32), id (u64), big-endian; the value: varint count, sized mutations, and
-/// from own_replicas_feature_level on the time of storing (u64, microseconds).
+/// the time of storing (u64, microseconds), which batches of earlier releases lack.
 class BatchLog {
  public:
   /// How long a batch of another node waits here for word that it was finished.

@@ -131,8 +131,7 @@ struct Coordinator::Part {
 /// Puts together what goes to the same replicas.
 class Coordinator::Parts {
  public:
-  explicit Parts(const Coordinator& coordinator)
-      : cluster_(coordinator.cluster_), together_(cluster_.level() >= batch_feature_level) {}
+  explicit Parts(const Coordinator& coordinator) : cluster_(coordinator.cluster_) {}
 
   void add(const TablePtr& table, Bytes mutation) {
     Part& part = part_for(table, MutationView::token_of(mutation), mutation.size());
@@ -152,14 +151,13 @@ class Coordinator::Parts {
       shard_ = cluster_.find(table->keyspace, token);
       latest_ = &places_.try_emplace({table->number, shard_ ? shard_->id : ShardId()}, none).first->second;
     }
-    if (together_ && *latest_ != none && parts_[*latest_].bytes + bytes <= part_bytes) return parts_[*latest_];
+    if (*latest_ != none && parts_[*latest_].bytes + bytes <= part_bytes) return parts_[*latest_];
     *latest_ = parts_.size();
     return parts_.emplace_back(Part{table, {}});
   }
 
   static constexpr size_t none = SIZE_MAX;
   const ClusterState& cluster_;
-  const bool together_;
   std::vector<Part> parts_;
   std::map<std::pair<uint32_t, ShardId>, size_t> places_;  // by table and shard: the part that is not full
   // Of the mutation before.
@@ -306,8 +304,6 @@ Task<Served<void>> Coordinator::write(TablePtr table, Mutation mutation, Consist
 }
 
 Task<Served<void>> Coordinator::write_if(const ConditionalWrite& write) {
-  if (const Status active = cluster_.check_active(paxos_feature_level); !active)
-    co_return std::unexpected(failure_of(active.error()));
   auto permit = has_room_for_paxos() ? requests_.try_acquire() : std::nullopt;
   if (!permit) co_return std::unexpected(too_many_requests());
   co_return co_await paxos_.write_if(write);
@@ -640,8 +636,7 @@ Task<std::vector<NodeId>> Coordinator::repair(const ReadState& state, std::vecto
           own.push_back(std::move(mutation));
           sent = co_await self.replicas_.write_repair(of.view, std::move(own), of.deadline);
         } else {
-          sent = co_await ReplicaService::bring(self.rpc_, self.cluster_, node, of.view, mutation, of.deadline,
-                                                RpcPriority::request);
+          sent = co_await ReplicaService::bring(self.rpc_, node, of.view, mutation, of.deadline, RpcPriority::request);
         }
         if (!sent) co_return;
       }
@@ -701,8 +696,6 @@ Task<Served<ReadPage>> Coordinator::reconcile(std::shared_ptr<ReadState> first, 
 Task<Served<ReadPage>> Coordinator::read_serial(const TablePtr& table, const ReadCommand& command, Consistency serial,
                                                 Instant deadline) {
   ASSERT(command.single);
-  // There are no conditional writes to wait for.
-  if (cluster_.level() < paxos_feature_level) return read(table, command, quorum_of(serial), deadline);
   if (!has_room_for_paxos()) return finished(Served<ReadPage>(std::unexpected(too_many_requests())));
   return paxos_.read(table, command, serial, deadline);
 }

@@ -50,7 +50,7 @@ TEST(Coordinator, AReplicaNeedNotKnowOfChangesThatConcernNoRequest) {
   ASSERT_TRUE(cluster.write(0, "a", "v", Consistency::all));
   ASSERT_NE(cluster.node(0).metadata.leader(), NodeId{2});
   cluster.machine(1).disk().set_slowness(20'000);  // what was agreed on is applied once it is on the disk
-  cluster.propose(ClusterState::section_name, ClusterState::raise_level_command(balance_feature_level));
+  cluster.propose(ClusterState::section_name, ClusterState::set_command("move_mib_per_second", "1"));
   ASSERT_LT(cluster.node(1).metadata.applied_index(), cluster.node(0).metadata.applied_index());
   EXPECT_EQ(cluster.read(0, "a", Consistency::all, 100ms).value_or("none"), "v");
   EXPECT_LT(cluster.node(1).metadata.applied_index(), cluster.node(0).metadata.applied_index());

@@ -166,15 +166,9 @@ Served<void> write_batch(SimulatedReplicas& cluster, size_t at, int rows, Consis
       at, node.coordinator.write_batch(std::move(batch), false, level, cluster.machine(at).executor().now() + timeout));
 }
 
-TEST(Coordinator, ABatchIsOneRequestForEachShardWhereEveryMemberKnowsHow) {
+TEST(Coordinator, ABatchIsOneRequestForEachShard) {
   SimulatedReplicas cluster;
-  const auto raise_level = [&](FeatureLevel level) {
-    cluster.propose(ClusterState::section_name, ClusterState::raise_level_command(level));
-  };
-  const int rows = static_cast<int>(CoordinatorOptions().max_requests) + 1;
-  raise_level(purge_feature_level);
-  EXPECT_FALSE(write_batch(cluster, 0, rows, Consistency::all)) << "a request for each row is one too many";
-  raise_level(batch_feature_level);
+  const int rows = static_cast<int>(CoordinatorOptions().max_requests) + 1;  // too many for a request each
   const uint64_t before = cluster.node(1).replica.counters().writes;
   ASSERT_TRUE(write_batch(cluster, 0, rows, Consistency::all));
   EXPECT_EQ(cluster.node(1).replica.counters().writes - before, static_cast<uint64_t>(rows));
@@ -184,7 +178,6 @@ TEST(Coordinator, ABatchIsOneRequestForEachShardWhereEveryMemberKnowsHow) {
 
 TEST(Coordinator, ABatchReachesItsReplicasAlthoughItsShardsWereCutMeanwhile) {
   SimulatedReplicas cluster(2, std::nullopt, 2);
-  cluster.propose(ClusterState::section_name, ClusterState::raise_level_command(newest_feature_level));
   ASSERT_NE(cluster.node(0).metadata.leader(), NodeId{2});
   const ClusterState& known = cluster.node(1).cluster;
   const size_t shards = known.shards_of("ks").size();

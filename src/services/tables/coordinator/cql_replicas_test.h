@@ -12,9 +12,7 @@ class CqlReplicas : public ::testing::Test, public SimulatedReplicas {
  protected:
   using Rows = std::vector<std::vector<std::optional<Bytes>>>;
 
-  CqlReplicas() : SimulatedReplicas(7, defect::drop_hint) {
-    propose(ClusterState::section_name, ClusterState::raise_level_command(newest_feature_level));
-  }
+  CqlReplicas() : SimulatedReplicas(7, defect::drop_hint) {}
 
   /// After a schema change it lets every node build its indexes.
   Rows query(const std::string& text, size_t at = 0, int32_t page_size = 5000) {

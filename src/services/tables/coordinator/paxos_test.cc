@@ -41,9 +41,7 @@ Task<Served<void>> append(SimulatedServices& node, std::string key, std::string 
 }
 
 struct PaxosReplicas : SimulatedReplicas {
-  explicit PaxosReplicas(uint32_t members = machines) : SimulatedReplicas(3, std::nullopt, members) {
-    propose(ClusterState::section_name, ClusterState::raise_level_command(paxos_feature_level));
-  }
+  explicit PaxosReplicas(uint32_t members = machines) : SimulatedReplicas(3, std::nullopt, members) {}
   int64_t now_us() { return machine(0).executor().clock().wall_now().us; }
   Result<PaxosReply> serve(size_t at, PaxosRequest::Kind kind, const std::string& key, PaxosState state) {
     const Shard& shard = *node(at).cluster.find("ks", token(key));
@@ -177,16 +175,6 @@ TEST(Paxos, APendingProposalCannotBringBackAPurgedRow) {
     cluster.simulation.run_for(15s);
   }
   EXPECT_EQ(*cluster.read(0, "k", serial), "");
-}
-
-TEST(Paxos, BelowItsFeatureLevelOnlySerialReadsWork) {
-  SimulatedReplicas cluster;
-  ASSERT_TRUE(cluster.write(0, "k", "v", quorum));
-  EXPECT_EQ(cluster.run(0, append(cluster.node(0), "k", "+")).error().kind, RequestFailure::Kind::invalid);
-  EXPECT_EQ(*cluster.read(0, "k", serial), "v");
-  cluster.propose(ClusterState::section_name, ClusterState::raise_level_command(paxos_feature_level));
-  ASSERT_TRUE(cluster.run(0, append(cluster.node(0), "k", "+")));
-  EXPECT_EQ(*cluster.read(0, "k", serial), "v+");
 }
 
 }  // namespace paxos_test

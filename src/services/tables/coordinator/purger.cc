@@ -53,7 +53,6 @@ int64_t Purger::until_s(const Shard& shard, uint32_t table) const {
 }
 
 int64_t Purger::latest_until_s(const Table& table) const {
-  if (cluster_.level() < purge_feature_level) return purge_nothing;
   return executor_.clock().wall_now().us / 1'000'000 - grace_s(table);
 }
 
@@ -64,15 +63,13 @@ void Purger::found(ShardId shard, uint32_t table, int64_t first_s) {
 
 /// A former replica may still store rows of the shard, which would come back with it.
 bool Purger::must_answer(const Shard& shard, NodeId member) const {
-  return cluster_.level() < own_replicas_feature_level || shard.holds(member) ||
-         std::ranges::count(shard.former, member) > 0;
+  return shard.holds(member) || std::ranges::count(shard.former, member) > 0;
 }
 
 /// Whether the members that must answer have been up since, no shard was moving then or is now, and the time is known.
 bool Purger::steady(const Shard& shard, Instant since) const {
   const Shard* now = cluster_.shard(shard.id);
-  if (cluster_.level() < purge_feature_level || cluster_.is_changing() || now == nullptr || now->epoch != shard.epoch)
-    return false;
+  if (cluster_.is_changing() || now == nullptr || now->epoch != shard.epoch) return false;
   if (options_.defects.has(defect::purge_before_all_know)) return true;
   const auto holds_back = [&](const auto& entry) {
     const NodeId member = entry.first;

@@ -12,7 +12,6 @@ struct PurgingReplicas : SimulatedReplicas {
 
   explicit PurgingReplicas(std::vector<Defect> planted = {}, uint32_t members = machines)
       : SimulatedReplicas(5, std::nullopt, members) {
-    propose(ClusterState::section_name, ClusterState::raise_level_command(newest_feature_level));
     Defects defects;
     for (Defect defect : planted) defects.plant(defect);
     set_defects(defects);

@@ -7,9 +7,9 @@ namespace asterism::tables {
 constexpr size_t shards_in_turn = 16;
 constexpr size_t most_shards = 1 << 20;
 
-// An answer: varint count, then for each shard varint id and varint bytes. Versions that count load go on: varint count
-// of rules, then for each the number of replicas anywhere + 1 or 0, varint count of datacenters with name and number
-// each, varint count of cells and for each varint work in parts of a read a second. Older ones do not look there.
+// An answer: varint count, then for each shard varint id and varint bytes. Then varint count of rules, and for each the
+// number of replicas anywhere + 1 or 0, varint count of datacenters with name and number each, varint count of cells
+// and for each varint work in parts of a read a second.
 constexpr double load_parts = 16;
 constexpr size_t most_datacenters = 256;
 
@@ -34,9 +34,8 @@ Bytes ShardSizes::encode(const Told& told) {
     out.varint(id.value);
     out.varint(bytes);
   }
-  if (!told.load) return reply;
-  out.varint(told.load->size());
-  for (const auto& [rule, rates] : *told.load) {
+  out.varint(told.load.size());
+  for (const auto& [rule, rates] : told.load) {
     out.varint(rule.simple ? *rule.simple + 1 : 0);
     out.varint(rule.by_datacenter.size());
     for (const auto& [name, count] : rule.by_datacenter) {
@@ -58,24 +57,21 @@ Result<ShardSizes::Told> ShardSizes::decode(BytesView bytes) {
     const ShardId id{in.varint()};
     told.sizes[id] = in.varint();
   }
-  if (!in.failed() && !in.at_end()) {
-    const uint64_t rules = in.varint();
-    if (rules > RingLoad::most_rules) in.fail();
-    told.load.emplace();
-    for (uint64_t i = 0; i < rules && !in.failed(); ++i) {
-      PlacementRule rule;
-      if (const uint64_t simple = in.varint(); simple > 0) rule.simple = simple - 1;
-      const uint64_t datacenters = in.varint();
-      if (datacenters > most_datacenters) in.fail();
-      for (uint64_t d = 0; d < datacenters && !in.failed(); ++d) {
-        const std::string name(in.sized());
-        rule.by_datacenter[name] = in.varint();
-      }
-      if (in.varint() != RingLoad::cells) in.fail();
-      std::vector<double>& rates = (*told.load)[std::move(rule)];
-      for (size_t cell = 0; cell < RingLoad::cells && !in.failed(); ++cell)
-        rates.push_back(static_cast<double>(in.varint()) / load_parts);
+  const uint64_t rules = in.varint();
+  if (rules > RingLoad::most_rules) in.fail();
+  for (uint64_t i = 0; i < rules && !in.failed(); ++i) {
+    PlacementRule rule;
+    if (const uint64_t simple = in.varint(); simple > 0) rule.simple = simple - 1;
+    const uint64_t datacenters = in.varint();
+    if (datacenters > most_datacenters) in.fail();
+    for (uint64_t d = 0; d < datacenters && !in.failed(); ++d) {
+      const std::string name(in.sized());
+      rule.by_datacenter[name] = in.varint();
     }
+    if (in.varint() != RingLoad::cells) in.fail();
+    std::vector<double>& rates = told.load[std::move(rule)];
+    for (size_t cell = 0; cell < RingLoad::cells && !in.failed(); ++cell)
+      rates.push_back(static_cast<double>(in.varint()) / load_parts);
   }
   if (in.failed()) return fail(ErrorCode::corrupt, "an answer about shards is malformed");
   return told;
@@ -106,7 +102,6 @@ Task<void> ShardSizes::ask(NodeId node, Instant deadline, std::vector<Told>& ans
     answers.push_back(co_await own());
     co_return;
   }
-  if (cluster_.level() < balance_feature_level) co_return;
   const auto reply = co_await rpc_.call(node, rpc_method::shard_sizes, {}, deadline, RpcPriority::bulk);
   if (!reply) co_return;
   if (auto told = decode(*reply)) answers.push_back(std::move(*told));
@@ -140,8 +135,7 @@ Task<std::vector<BalanceScope>> ShardSizes::measure(Instant deadline) {
       scope.parts.emplace_back(shard->range.to, width * least_bytes + (replicas > 0 ? bytes / replicas : 0));
     }
   }
-  const bool all_tell = std::ranges::all_of(answers, [](const Told& told) { return told.load.has_value(); });
-  if (all_tell && answers.size() == asked) add_load(answers, scopes);
+  if (answers.size() == asked) add_load(answers, scopes);
   co_return scopes;
 }
 
@@ -149,7 +143,7 @@ Task<std::vector<BalanceScope>> ShardSizes::measure(Instant deadline) {
 void ShardSizes::add_load(const std::vector<Told>& answers, std::vector<BalanceScope>& scopes) const {
   RingLoad::Rates sums;
   for (const Told& told : answers)
-    for (const auto& [rule, rates] : *told.load) {
+    for (const auto& [rule, rates] : told.load) {
       std::vector<double>& sum = sums[rule];
       sum.resize(RingLoad::cells);
       for (size_t cell = 0; cell < RingLoad::cells; ++cell) sum[cell] += rates[cell];

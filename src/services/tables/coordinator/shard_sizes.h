@@ -20,8 +20,7 @@ class ShardSizes {
   /// ranges alone.
   ///
   /// And the work of one replica in each of RingLoad's cells: what all nodes did there for keyspaces of one rule, by
-  /// how many replicas they have. Unknown where a node that is up does not tell, because it is of an older version or
-  /// late.
+  /// how many replicas they have. Unknown where a node that is up does not answer in time.
   static constexpr double least_bytes = 16 << 20;
   Task<std::vector<BalanceScope>> measure(Instant deadline);
 
@@ -29,7 +28,7 @@ class ShardSizes {
   using Sizes = std::map<ShardId, uint64_t>;
   struct Told {
     Sizes sizes;
-    std::optional<RingLoad::Rates> load;
+    RingLoad::Rates load;
   };
   Task<Told> own() const;
   static Bytes encode(const Told& told);

@@ -11,15 +11,14 @@ namespace shard_sizes_test {
 struct TellingReplicas : SimulatedReplicas {
   std::vector<std::unique_ptr<ShardSizes>> sizes;
 
-  std::optional<Bytes> old_answer;  // of the second node, where it is of an older version
+  std::optional<Bytes> odd_answer;  // of the second node
 
-  explicit TellingReplicas(bool second_is_old = false) {
-    propose(ClusterState::section_name, ClusterState::raise_level_command(balance_feature_level));
+  explicit TellingReplicas(bool second_is_odd = false) {
     for (size_t i = 0; i < machines; ++i) {
       SimulatedServices& s = node(i);
-      if (i == 1 && second_is_old) {
+      if (i == 1 && second_is_odd) {
         s.member.rpc.handle(rpc_method::shard_sizes,
-                            [this](RpcRequest) -> Task<Result<Bytes>> { co_return *old_answer; });
+                            [this](RpcRequest) -> Task<Result<Bytes>> { co_return *odd_answer; });
         continue;
       }
       sizes.push_back(std::make_unique<ShardSizes>(s.member, s.schema, s.replica, s.service.load()));
@@ -81,12 +80,12 @@ TEST(ShardSizes, WhatNoClientAsksForIsNoLoad) {
   EXPECT_GT(load.total(), 0) << "but a write is";
 }
 
-TEST(ShardSizes, OlderNodesTellSizesAndNoLoad) {
+TEST(ShardSizes, AMalformedAnswerLeavesTheLoadUnknown) {
   TellingReplicas cluster(true);
   ASSERT_TRUE(cluster.write(0, "key", "value", Consistency::all));
   using namespace std::string_view_literals;
   for (const std::string_view answer : {"\x00"sv, "\x01"sv, "\x01\x01"sv, "\x00\x7f\x01"sv, "\x00\x01\x00\x00\x05"sv}) {
-    cluster.old_answer = Bytes(answer);  // the others are malformed
+    cluster.odd_answer = Bytes(answer);
     const auto scopes = cluster.measure();
     EXPECT_TRUE(scopes[0].load.empty()) << "unknown";
     EXPECT_GT(sum_of(scopes[0].parts), 0);

@@ -1,4 +1,4 @@
-// Test equipment: three members with tables, at the first feature level and without background repair.
+// Test equipment: three members with tables, without background repair.
 #pragma once
 
 #include <gtest/gtest.h>

@@ -52,6 +52,7 @@ SimulatedReplicas::SimulatedReplicas(uint64_t seed, std::optional<Defect> defect
   set_defects(defects);
   for (uint32_t i = 0; i < machines; ++i) machine(i).start();
   run_until_quiet();
+  propose(ClusterState::section_name, ClusterState::raise_level_command(newest_feature_level));
   Keyspace keyspace;
   keyspace.name = "ks";
   keyspace.replication = {{"class", "SimpleStrategy"}, {"replication_factor", std::to_string(members)}};

@@ -22,7 +22,6 @@ TraceStore::TraceStore(NodeId self, const Clock& clock, Random& random, Rpc& rpc
 }
 
 std::unique_ptr<Trace> TraceStore::begin() {
-  if (cluster_.level() < tracing_feature_level) return nullptr;
   Bytes uuid = random_timeuuid(timeuuid_ticks(clock_.wall_now().us), random_);
   store_big_endian(uuid.data() + trace_coordinator_offset, self_.value);
   TraceId id{};
@@ -73,14 +72,13 @@ Bytes TraceStore::find(BytesView id) {
 }
 
 Task<Result<Bytes>> TraceStore::fetch(Bytes id, Instant deadline) {
-  if (cluster_.level() < tracing_feature_level || id.size() != sizeof(TraceId)) co_return Bytes();
+  if (id.size() != sizeof(TraceId)) co_return Bytes();
   const NodeId coordinator{load_big_endian<uint32_t>(id.data() + trace_coordinator_offset)};
   if (cluster_.node(coordinator) == nullptr) co_return Bytes();  // no trace's id, or the node has left
   co_return co_await rpc_.call(coordinator, fetch_traces_method, std::move(id), deadline);
 }
 
 Task<Result<Bytes>> TraceStore::fetch_all(Instant deadline) {
-  if (cluster_.level() < tracing_feature_level) co_return Bytes();
   std::vector<NodeId> others;  // a copy, because members may change during a call
   for (const auto& [id, node] : cluster_.nodes())
     if (id != self_ && liveness_.up(id)) others.push_back(id);

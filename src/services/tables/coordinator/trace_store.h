@@ -12,9 +12,6 @@
 
 namespace asterism::tables {
 
-/// Nodes fetch traces from one another.
-inline constexpr FeatureLevel tracing_feature_level = 11;
-
 /// Who asked for a trace, and with what kind of request.
 struct TraceOrigin {
   std::string role;  // empty without logins
@@ -33,7 +30,6 @@ class TraceStore {
   TraceStore(NodeId self, const Clock& clock, Random& random, Rpc& rpc, const ClusterState& cluster,
              const Liveness& liveness);
 
-  /// Null below tracing_feature_level.
   std::unique_ptr<Trace> begin();
   /// Ends the trace. Every node can fetch it from now on.
   void keep(const Trace& trace, const TraceOrigin& origin);

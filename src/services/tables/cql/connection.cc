@@ -361,7 +361,7 @@ Task<void> Connection::run_request(std::unique_ptr<Work> work, Pipeline::Ticket 
 
 [[gnu::noinline]] std::unique_ptr<Trace> Connection::begin_trace(const wire::RequestMessage& request) {
   std::unique_ptr<Trace> trace = server_.traces_.begin();
-  if (trace) trace_options(*trace, request);
+  trace_options(*trace, request);
   return trace;
 }
 

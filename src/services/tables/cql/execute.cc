@@ -93,8 +93,6 @@ static Task<bool> wait_for_new_replicas(const ClusterState& cluster, std::string
 Task<Outcome> StatementExecutor::change_schema(const Plan& plan, const QueryOptions& options) {
   const auto& schema_plan = *std::get<std::shared_ptr<const SchemaPlan>>(plan.body);
   const uint64_t checked_version = catalog_.schema.version_index();
-  const tables::Keyspace* before = catalog_.schema.keyspace(plan.keyspace);
-  const auto replication_before = before != nullptr ? before->replication : std::map<std::string, std::string>();
   std::vector<NodeId> down;
   for (const auto& [id, node] : catalog_.schema.cluster().nodes())
     if (changes_.is_down(id)) down.push_back(id);
@@ -129,13 +127,7 @@ Task<Outcome> StatementExecutor::change_schema(const Plan& plan, const QueryOpti
   if (plan.table.empty() && keyspace != nullptr)
     outcome.warnings = replication_warnings(*keyspace, catalog_.schema.cluster());
   if (keyspace == nullptr || !std::holds_alternative<AlterKeyspace>(schema_plan.statement)) co_return outcome;
-  const ClusterState& cluster = catalog_.schema.cluster();
-  if (cluster.level() < filled_replicas_feature_level && keyspace->replication != replication_before)
-    outcome.warnings.push_back(
-        fmt::format("Below feature level {} replicas count before they are filled: reads may miss rows until "
-                    "asterism verify reports no differences",
-                    filled_replicas_feature_level));
-  if (!co_await wait_for_new_replicas(cluster, plan.keyspace, clock_, options.deadline))
+  if (!co_await wait_for_new_replicas(catalog_.schema.cluster(), plan.keyspace, clock_, options.deadline))
     outcome.warnings.emplace_back("Replicas are still being filled: asterism status shows the progress");
   co_return outcome;
 }

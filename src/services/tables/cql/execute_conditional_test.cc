@@ -9,10 +9,7 @@ using ::testing::HasSubstr;
 
 class Conditions : public Fixture {
  protected:
-  Conditions() {
-    EXPECT_TRUE(cluster_.apply(1, ClusterState::raise_level_command(newest_feature_level)));
-    run("CREATE TABLE t (k int, c int, s int static, l list<int>, v int, PRIMARY KEY (k, c))");
-  }
+  Conditions() { run("CREATE TABLE t (k int, c int, s int static, l list<int>, v int, PRIMARY KEY (k, c))"); }
   std::string batch(std::string_view statements) { return run(fmt::format("BEGIN BATCH {} APPLY BATCH", statements)); }
 };
 
@@ -95,8 +92,6 @@ class CounterStatements : public Fixture {};
 
 TEST_F(CounterStatements, AddSubtractAndDelete) {
   const char* create = "CREATE TABLE t (k int, c int, s counter static, n counter, PRIMARY KEY (k, c))";
-  EXPECT_THAT(run(create), HasSubstr("feature level 11"));
-  ASSERT_TRUE(cluster_.apply(1, ClusterState::raise_level_command(newest_feature_level)));
   ASSERT_EQ(run(create), "applied");
   run("UPDATE t SET n = n + 5, s += 1, n -= 2 WHERE k = 1 AND c = 1");
   run("UPDATE t SET n = n -10 WHERE k = 1 AND c = 1");

@@ -142,6 +142,7 @@ Task<Served<ReadPage>> MemoryTables::read(const TablePtr&, const ReadCommand& co
 }
 
 Fixture::Fixture() {
+  EXPECT_TRUE(cluster_.apply(1, ClusterState::raise_level_command(newest_feature_level)));
   metadata_.add_section(tables::Schema::section_name, schema_);
   metadata_.add_section(AccessState::section_name, access_);
   EXPECT_EQ(run("CREATE KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}"),

@@ -439,10 +439,6 @@ TEST_F(Execute, PagingGoesOnWhileColumnsAreAddedAndDropped) {
   EXPECT_EQ(next_page(), "1|1|7|null\n");
   run("ALTER TABLE t DROP old");
   EXPECT_EQ(next_page(), "1|2|null\n");
-  PagingState earlier = *PagingState::decode(*state);
-  earlier.stable_fingerprint = 0;
-  state = earlier.encode();
-  EXPECT_EQ(next_page(), "1|3|null\n") << "a state of an earlier version";
 }
 
 TEST_F(Execute, StaticContentAloneComesFirstInTheTablesOrderAndLastAgainstIt) {
@@ -537,7 +533,6 @@ TEST_F(Execute, FunctionsInJavaCanOnlyBeDroppedIfTheyExist) {
 }
 
 TEST_F(Execute, LiteralsOfColumns) {
-  ASSERT_TRUE(cluster_.apply(1, ClusterState::raise_level_command(newest_feature_level)));
   run("CREATE TYPE pair (x int, y text)");
   run("CREATE TABLE t (k int PRIMARY KEY, a int, s text, none int)");
   run("INSERT INTO t (k, a, s) VALUES (3, 2, 'x')");

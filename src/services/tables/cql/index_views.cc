@@ -59,7 +59,6 @@ std::vector<VirtualRow> index_progress_rows(std::span<const IndexBuild> builds, 
   return rows;
 }
 
-constexpr FeatureLevel build_status_feature_level = 18;
 constexpr RpcMethod built_views_method = 129;  // answers with the numbers of the views that the node has built
 constexpr Duration built_views_limit = 1s;
 
@@ -79,8 +78,6 @@ class ViewBuildStatus final : public VirtualTable {
   const tables::TablePtr& table() const override { return table_; }
 
   Task<tables::Served<tables::ReadPage>> read(const tables::ReadCommand& command, const QueryOptions&) const override {
-    if (const Status active = member_.cluster.check_active(build_status_feature_level); !active)
-      co_return std::unexpected(tables::failure(tables::RequestFailure::Kind::invalid, active.error().message));
     std::vector<NodeId> members;
     std::vector<Bytes> host_ids;
     for (const auto& [id, node] : member_.cluster.nodes()) {

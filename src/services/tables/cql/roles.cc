@@ -150,7 +150,8 @@ class RoleStatements::Run {
     if (statement.options.options) role.options = option_map(*statement.options.options);
     if (statement.options.password) {
       CO_TRY(role.password, answer(co_await of_.authenticator_.verifier(*statement.options.password)));
-      CO_TRY(role.other_password, co_await other_verifier(*statement.options.password));
+      CO_TRY(role.other_password,
+             answer(co_await of_.authenticator_.verifier(*statement.options.password, ScramHash::sha512)));
     }
     const std::string resource = role_resource(role.name);
     Bytes then;
@@ -174,7 +175,8 @@ class RoleStatements::Run {
     if (statement.options.options) change.options = option_map(*statement.options.options);
     if (statement.options.password) {
       CO_TRY(change.password, answer(co_await of_.authenticator_.verifier(*statement.options.password)));
-      CO_TRY(change.other_password, co_await other_verifier(*statement.options.password));
+      CO_TRY(change.other_password,
+             answer(co_await of_.authenticator_.verifier(*statement.options.password, ScramHash::sha512)));
     }
     co_return co_await propose(AccessState::alter(change), {}, false, statement.if_exists);
   }
@@ -220,8 +222,7 @@ class RoleStatements::Run {
       co_return invalid("Resource {} does not support any of the requested permissions", resource_name(resource));
     for (size_t i = 0; i < permission_count; ++i)
       if (permissions.has(permission_at(i))) CO_TRY_STATUS(need(permission_at(i), resource));
-    CO_TRY(Bytes command, grant_command(statement, resource, permissions));
-    co_return co_await propose(std::move(command), {}, false, false);
+    co_return co_await propose(grant_command(statement, resource, permissions), {}, false, false);
   }
 
   Task<Answer<Outcome>> operator()(const ListRoles& statement) {
@@ -304,24 +305,12 @@ class RoleStatements::Run {
     return role != nullptr ? &role->grants : nullptr;
   }
 
-  Answer<Bytes> grant_command(const GrantPermissions& statement, const std::string& resource,
-                              PermissionSet permissions) const {
-    const bool to_everyone = is_everyone(statement.role);
-    // Nodes of earlier releases would store a prefix and not honour it.
-    if (to_everyone || is_prefix_path(resource)) {
-      if (const Status active = access_.check_acl_level(); !active) return invalid("{}", active.error().message);
-    }
-    if (!to_everyone)
+  Bytes grant_command(const GrantPermissions& statement, const std::string& resource, PermissionSet permissions) const {
+    if (!is_everyone(statement.role))
       return statement.revoke ? AccessState::forbid(statement.role, resource, permissions)
                               : AccessState::permit(statement.role, resource, permissions);
     const Grants named{{resource, permissions}};
     return statement.revoke ? AccessState::change_grants({}, named, {}) : AccessState::change_grants({}, {}, named);
-  }
-
-  Task<Answer<std::optional<PasswordVerifier>>> other_verifier(std::string password) {
-    if (!access_.check_acl_level()) co_return std::nullopt;
-    CO_TRY(auto verifier, answer(co_await of_.authenticator_.verifier(std::move(password), ScramHash::sha512)));
-    co_return verifier;
   }
 
   Answer<void> may_alter(const AlterRole& statement) const {

@@ -173,8 +173,7 @@ Answer<void> SelectRun::prepare_reads() {
 Answer<void> SelectRun::resume_page() {
   auto state = PagingState::decode(*options_.paging_state);
   if (!state || state->stage > commands_.size()) return bad_paging_state();
-  if (state->stable_fingerprint != stable_fingerprint() && state->fingerprint != fingerprint(plan_.fingerprint))
-    return bad_paging_state();
+  if (state->fingerprint != fingerprint()) return bad_paging_state();
   stage_ = state->stage;
   next_ = std::move(state->next);
   if (stage_ < commands_.size() && !commands_[stage_].single && !next_.empty()) {
@@ -189,21 +188,20 @@ Answer<void> SelectRun::resume_page() {
   return {};
 }
 
-uint64_t SelectRun::fingerprint(uint64_t of_plan) const {
+uint32_t SelectRun::fingerprint() const {
   Bytes text;
   ByteWriter out(text);
-  out.u64_be(of_plan);
+  out.u64_be(plan_.fingerprint);
   for (const wire::Value& value : options_.values) {
     out.u8(static_cast<uint8_t>(value.kind));
     out.sized(value.bytes);
   }
-  return xxh3(text);
+  return static_cast<uint32_t>(xxh3(text));
 }
 
 Bytes SelectRun::paging_state() const {
   PagingState state;
-  state.fingerprint = fingerprint(plan_.fingerprint);
-  state.stable_fingerprint = stable_fingerprint();
+  state.fingerprint = fingerprint();
   state.stage = static_cast<uint32_t>(stage_);
   state.next = next_;
   if (stage_ < commands_.size() && !commands_[stage_].single && !next_.empty()) state.next.erase(0, 4);

@@ -52,8 +52,7 @@ class SelectRun {
   bool page_full() const { return options_.page_size > 0 && emitted_ >= static_cast<uint32_t>(options_.page_size); }
   Bytes paging_state() const;
   /// Of the statement and its values: a paging state belongs to both.
-  uint64_t fingerprint(uint64_t of_plan) const;
-  uint32_t stable_fingerprint() const { return static_cast<uint32_t>(fingerprint(plan_.stable_fingerprint)); }
+  uint32_t fingerprint() const;
   std::vector<std::string> warnings() const;
 
   StatementExecutor& executor_;

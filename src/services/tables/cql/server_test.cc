@@ -503,7 +503,6 @@ TEST_F(ServerTest, ANodeThatMovesIsAnnounced) {
 }
 
 TEST_F(ServerTest, OtherTokensAreAnnounced) {
-  apply(ClusterState::section_name, ClusterState::raise_level_command(newest_feature_level));
   serve();
   auto client = connect();
   std::vector<int> ports;

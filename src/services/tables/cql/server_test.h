@@ -62,6 +62,7 @@ class ServerTest : public ::testing::Test, public SchemaChanges {
     NodeInfo self{NodeId{1}, "n1", machine_.host(), 7000, {{"cql", 9042}}, {"dc1", "r1"}, Bytes(16, '\1'), {}};
     NodeInfo peer{NodeId{2}, "n2", peer_machine_.host(), 7000, {{"cql", 9043}}, {"dc1", "r2"}, Bytes(16, '\2'), {}};
     apply(ClusterState::section_name, ClusterState::bootstrap_command({self, peer}, 4));
+    apply(ClusterState::section_name, ClusterState::raise_level_command(newest_feature_level));
     add_system_tables(virtual_tables_, {NodeId{1}, "constellation", cluster_, schema_, prepared_, &traces_});
     rpc_.set_peer(NodeId{2}, peer.rpc_address());
     liveness_.watch(NodeId{2});

@@ -7,17 +7,8 @@ namespace asterism::cql::testing::tracing_test {
 
 using tables::TraceStore;
 
-TEST_F(ServerTest, TracingNeedsItsFeatureLevel) {
-  serve();
-  const auto client = connect();
-  const CqlReply reply = reply_of(client->query("SELECT key FROM system.local", soon(), {}, {.tracing = true}));
-  EXPECT_EQ(print(reply), "local\n");
-  EXPECT_FALSE(reply.response.extras.tracing_id);
-}
-
 struct Tracing : ServerTest {
   Tracing() {
-    apply(ClusterState::section_name, ClusterState::raise_level_command(tables::tracing_feature_level));
     Role role;
     role.name = "admin";
     role.login = role.superuser = true;

@@ -59,18 +59,24 @@ Task<Result<std::unique_ptr<FeedSource>>> TableFeeds::open(FeedName name, std::v
   co_return make_table_source(parts_, table, columns, check);
 }
 
+bool wants_cdc(const Table& table, FeatureLevel level) {
+  const auto cdc = table.options.find(level >= stored_cdc_feature_level ? "cdc" : std::string(cdc_feed_option));
+  return cdc != table.options.end() && cdc->second == "true";
+}
+
 Feeds::AllKnown TableFeeds::known() {
-  if (known_ != nullptr && known_version_ == parts_.schema.version_index()) return known_;
+  const FeatureLevel level = parts_.schema.cluster().level();
+  if (known_ != nullptr && known_version_ == parts_.schema.version_index() && known_level_ == level) return known_;
   std::vector<Known> all;
   for (const auto& [place, keyspace] : parts_.schema.keyspaces()) {
     for (const TablePtr& table : keyspace.tables_and_views()) {
-      const auto cdc = table->options.find(std::string(cdc_feed_option));
       all.push_back({.name = {.place = place, .name = table->name},
                      .shape = feed_shape_of(*table),
-                     .wants_cdc = cdc != table->options.end() && cdc->second == "true"});
+                     .wants_cdc = wants_cdc(*table, level)});
     }
   }
   known_version_ = parts_.schema.version_index();
+  known_level_ = level;
   return known_ = std::make_shared<const std::vector<Known>>(std::move(all));
 }
 

@@ -8,6 +8,13 @@
 
 namespace asterism::tables {
 
+/// The option `cdc` fills a topic also for a table that lacks cdc_feed_option, as those of early releases do. Nodes of
+/// the level before would drop the view of such a table.
+inline constexpr FeatureLevel stored_cdc_feature_level = 20;
+
+/// Whether the table's changes go to a topic.
+bool wants_cdc(const Table& table, FeatureLevel level);
+
 /// Becomes the context's Neighbours::table_feeds. The arguments must outlive it.
 class TableFeeds final : public Feeds {
  public:
@@ -29,6 +36,7 @@ class TableFeeds final : public Feeds {
   Watchers watchers_{context_.member, table_watch_method};
   AllKnown known_;
   uint64_t known_version_ = 0;
+  FeatureLevel known_level_ = 0;
 };
 
 }  // namespace asterism::tables

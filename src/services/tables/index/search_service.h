@@ -8,7 +8,7 @@
 namespace asterism::tables {
 
 namespace rpc_method {
-/// From indexes_feature_level on. Takes a RequestView and an IndexRequest. Gives the ReadResult of a range without the
+/// Takes a RequestView and an IndexRequest. Gives the ReadResult of a range without the
 /// rows that do not match; an index that lists partitions gives all their rows. Equal replicas may end their results at
 /// different keys.
 inline constexpr RpcMethod search_index = 120;

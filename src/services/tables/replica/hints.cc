@@ -235,8 +235,8 @@ Task<Status> Hints::send(NodeId target, BytesView mutation) {
   // The other hints of its batch may be ahead of it on a slow link.
   const Duration limit = delivery_timeout + slowest_transfer(hint_bytes_at_once + mutation.size());
   for (NodeId node : targets) {
-    CO_TRY_STATUS(co_await ReplicaService::bring(rpc_, cluster_, node, request, mutation, executor_.now() + limit,
-                                                 RpcPriority::bulk));
+    CO_TRY_STATUS(
+        co_await ReplicaService::bring(rpc_, node, request, mutation, executor_.now() + limit, RpcPriority::bulk));
   }
   co_return Status{};
 }

@@ -92,7 +92,7 @@ std::vector<uint32_t> replicated_tables(const Schema& schema, std::string_view k
   if (found == nullptr) return numbers;
   for (const auto& [name, table] : found->tables) {
     numbers.push_back(table->number);
-    if (schema.cluster().level() >= paxos_feature_level) numbers.push_back(paxos_table_of(table->number));
+    numbers.push_back(paxos_table_of(table->number));
   }
   for (const auto& [name, view] : found->views) numbers.push_back(view->number);
   return numbers;

@@ -8,9 +8,6 @@
 
 namespace asterism::tables {
 
-/// Conditional writes and serial reads.
-inline constexpr FeatureLevel paxos_feature_level = 11;
-
 /// A proposer counts no answer that took longer. So a replica that has lost its disk waits this long before it copies
 /// from the others: by then they have every vote that was counted together with one of its own.
 inline constexpr Duration paxos_round_limit = 3s;

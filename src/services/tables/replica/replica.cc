@@ -13,9 +13,8 @@ enum class ReplicaRecord : uint8_t {
   own = 2,
   flushed = 3,  // payload u64: records up to this position may leave the log, the store has them
   drop = 4,     // payload: two keys; what lies in [from, to) goes
-  // From purge_feature_level on.
-  purge = 5,   // payload: see purge()
-  shared = 6,  // payload: pairs of keys; see note_shared()
+  purge = 5,    // payload: see purge()
+  shared = 6,   // payload: pairs of keys; see note_shared()
 };
 
 constexpr size_t apply_batch_bytes = 256 << 10;  // of the smallest rows, that takes 10 ms

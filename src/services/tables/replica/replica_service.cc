@@ -79,12 +79,9 @@ Bytes ReplicaService::encode_mutations(const RequestView& view, BytesView mutati
   return bytes;
 }
 
-Task<Status> ReplicaService::bring(Rpc& rpc, const ClusterState& cluster, NodeId to, const RequestView& view,
-                                   BytesView mutation, Instant deadline, RpcPriority priority) {
-  const bool apart = cluster.level() >= balance_feature_level;
-  Bytes payload = apart ? encode_mutations(view, mutation) : encode_write(view, mutation);
-  auto written = co_await rpc.call(to, apart ? rpc_method::write_repair : rpc_method::write, std::move(payload),
-                                   deadline, priority);
+Task<Status> ReplicaService::bring(Rpc& rpc, NodeId to, const RequestView& view, BytesView mutation, Instant deadline,
+                                   RpcPriority priority) {
+  auto written = co_await rpc.call(to, rpc_method::write_repair, encode_mutations(view, mutation), deadline, priority);
   co_return written ? Status() : Status(fail(std::move(written).error()));
 }
 

@@ -24,7 +24,7 @@ inline constexpr RpcMethod shard_sizes = 107;
 inline constexpr RpcMethod write_repair = 108;  // from a backup, a hint or another replica: no load
 inline constexpr RpcMethod oldest_waiting = 109;
 inline constexpr RpcMethod purge = 110;
-inline constexpr RpcMethod write_batch = 111;   // of a client, from batch_feature_level on
+inline constexpr RpcMethod write_batch = 111;   // of a client
 inline constexpr RpcMethod has_all_rows = 112;  // fails while the node is being rebuilt
 inline constexpr RpcMethod paxos = 113;
 inline constexpr RpcMethod increment = 114;
@@ -98,10 +98,9 @@ class ReplicaService {
   static Bytes encode_write(const RequestView& view, BytesView mutation);
   static Bytes encode_mutations(const RequestView& view, const std::vector<Bytes>& mutations);
   static Bytes encode_mutations(const RequestView& view, BytesView mutation);
-  /// Brings another replica what no client asks for now: a hint or a repair, which must outlive the call. Before the
-  /// feature level of write_repair it is a write like any other.
-  static Task<Status> bring(Rpc& rpc, const ClusterState& cluster, NodeId to, const RequestView& view,
-                            BytesView mutation, Instant deadline, RpcPriority priority);
+  /// Brings another replica what no client asks for now: a hint or a repair, which must outlive the call.
+  static Task<Status> bring(Rpc& rpc, NodeId to, const RequestView& view, BytesView mutation, Instant deadline,
+                            RpcPriority priority);
   static Bytes encode_read(const RequestView& view, const ReadCommand& command, bool digest_only);
 
  private:

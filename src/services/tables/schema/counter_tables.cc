@@ -12,12 +12,11 @@ static Status refuse_default_ttl(const std::map<std::string, std::string>& optio
   return fail(ErrorCode::invalid_argument, "Cannot set default_time_to_live on a table with counters");
 }
 
-Status check_counters(const Table& table, const ClusterState& cluster) {
+Status check_counters(const Table& table) {
   if (std::ranges::none_of(table.columns, is_counter)) return {};
   if (std::ranges::any_of(table.columns, [](const Column& column) { return column.is_key() == is_counter(column); }))
     return fail(ErrorCode::invalid_argument, "Cannot mix counter and non counter columns in the same table");
-  TRY_STATUS(refuse_default_ttl(table.options));
-  return cluster.check_active(counters_feature_level);
+  return refuse_default_ttl(table.options);
 }
 
 Status check_counters(const Table& table, const AlterTableCommand& alter) {

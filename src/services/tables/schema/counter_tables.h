@@ -5,10 +5,8 @@
 
 namespace asterism::tables {
 
-inline constexpr FeatureLevel counters_feature_level = 11;
-
-/// Of a new table. Errors: invalid_argument; unsupported below counters_feature_level.
-Status check_counters(const Table& table, const ClusterState& cluster);
+/// Of a new table. Errors: invalid_argument.
+Status check_counters(const Table& table);
 /// Errors: invalid_argument.
 Status check_counters(const Table& table, const AlterTableCommand& alter);
 

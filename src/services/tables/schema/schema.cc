@@ -9,8 +9,8 @@
 #include "services/tables/schema/counter_tables.h"
 #include "services/tables/schema/index_rules.h"
 #include "services/tables/schema/keyspace_types.h"
+#include "services/tables/schema/replay.h"
 #include "services/tables/schema/schema.pb.h"
-#include "services/tables/schema/type_levels.h"
 #include "services/tables/schema/view_rules.h"
 
 namespace asterism::tables {
@@ -328,7 +328,7 @@ Result<Bytes> Schema::apply(uint64_t index, BytesView command) {
 static std::vector<NodeId> abandoned_nodes(const std::vector<uint32_t>& down, const Keyspace& keyspace,
                                            const ClusterState& cluster) {
   std::vector<NodeId> abandoned;
-  if (cluster.level() < filled_replicas_feature_level || keyspace.replication.at("class") != topology_strategy)
+  if (!replay::abandons_down_members(cluster.level()) || keyspace.replication.at("class") != topology_strategy)
     return abandoned;
   for (const uint32_t id : down)
     if (const NodeInfo* node = cluster.node(NodeId{id}); node && !keyspace.replication.contains(node->place.datacenter))
@@ -358,7 +358,7 @@ Status Schema::change(BytesView command) {
   pb::SchemaCommand parsed;
   if (!parsed.ParseFromArray(command.data(), static_cast<int>(command.size())))
     return fail(ErrorCode::invalid_argument, "malformed schema command");
-  TRY_STATUS(check_type_levels(parsed, *this));
+  TRY_STATUS(replay::check_replayed(parsed, *this));
   switch (parsed.command_case()) {
     case pb::SchemaCommand::kCreateKeyspace:
       return create_keyspace_now(from_proto(parsed.create_keyspace()));
@@ -526,7 +526,6 @@ Status Schema::alter_table_now(const AlterTableCommand& alter) {
 }
 
 Result<Keyspace*> Schema::keyspace_for_types(const std::string& name) {
-  TRY_STATUS(cluster_.check_active(types_feature_level));
   const auto found = keyspaces_.find(name);
   if (found == keyspaces_.end()) return fail(ErrorCode::not_found, "Keyspace '{}' doesn't exist", name);
   return &found->second;
@@ -552,7 +551,6 @@ Status Schema::drop_type_now(const std::string& keyspace_name, const std::string
 
 Status Schema::check_restored_indexes(const Table& restored) const {
   if (restored.indexes.empty()) return {};
-  TRY_STATUS(cluster_.check_active(indexes_feature_level));
   const Keyspace* existing = keyspace(restored.keyspace);
   for (const Index& index : restored.indexes) {
     const TablePtr other = existing != nullptr ? table_of_index(*existing, index.name) : nullptr;
@@ -563,7 +561,6 @@ Status Schema::check_restored_indexes(const Table& restored) const {
 }
 
 Status Schema::create_index_now(const TablePtr& old, Index index) {
-  TRY_STATUS(cluster_.check_active(indexes_feature_level));
   if (!old) return fail(ErrorCode::not_found, "The table of index '{}' doesn't exist", index.name);
   if (table_of_index(*keyspace(old->keyspace), index.name))
     return fail(ErrorCode::already_exists, "Index '{}' already exists", index.name);
@@ -666,13 +663,11 @@ Status Schema::check_creation(BytesView command) const {
       return fail(ErrorCode::invalid_argument, "the positions of a table's key columns must count from 0");
     if (std::ranges::any_of(table.dropped, [](const auto& column) { return column.kind > ColumnKind::regular; }))
       return fail(ErrorCode::invalid_argument, "a dropped column is of an unknown kind");
-    TRY_STATUS(check_counters(table, cluster_));
-    if (!table.views.empty()) TRY_STATUS(cluster_.check_active(views_feature_level));
+    TRY_STATUS(check_counters(table));
     TRY_STATUS(check_restored_indexes(table));
     return check_user_type_columns(table);
   }
   if (read && parsed.has_create_type()) {
-    TRY_STATUS(cluster_.check_active(types_feature_level));
     const TypeDefinition definition = from_proto(parsed.create_type());
     TRY_STATUS(make_user_type(definition, types(definition.keyspace)));
     return {};

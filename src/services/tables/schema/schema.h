@@ -18,12 +18,7 @@
 
 namespace asterism::tables {
 
-/// Commands that create, alter and drop user-defined types.
-inline constexpr FeatureLevel types_feature_level = 10;
-/// Commands that create and drop indexes, their entries in the store, and searches between nodes.
-inline constexpr FeatureLevel indexes_feature_level = 11;
-
-/// A table's option that no client sees. It is set together with `cdc`, which earlier releases stored without effect.
+/// A copy of the option `cdc` that no client sees. Nodes of feature level 19 read it in place of `cdc`.
 inline constexpr std::string_view cdc_feed_option = "cdc_feed";
 
 enum class ColumnKind : uint8_t { partition_key = 0, clustering = 1, static_ = 2, regular = 3 };
@@ -100,8 +95,6 @@ struct Keyspace {
 /// A letter, digit or underscore.
 bool fits_name(char c);
 inline constexpr size_t name_length_max = 48, table_name_length_max = 222;
-/// Names of tables and views beyond name_length_max.
-inline constexpr FeatureLevel long_names_feature_level = 18;
 /// Letters, digits and underscores, one at least.
 bool is_valid_name(std::string_view name, size_t length_max = name_length_max);
 
@@ -185,7 +178,7 @@ class Schema final : public MetadataSection {
   /// To alter, only the name and the changed options of `view` count; to drop, only its name.
   static Bytes change_view(ViewChange change, const Table& base, const View& view);
   /// Whether it is a command that makes a keyspace, a type or a table, and nothing else. Errors: invalid_argument or
-  /// too_large, with what is wrong with it; unsupported for a type or an index below its feature level.
+  /// too_large, with what is wrong with it.
   Status check_creation(BytesView command) const;
   static Bytes truncate(const std::string& keyspace, const std::string& name);
 

@@ -19,6 +19,7 @@ struct Rig {
       nodes.push_back(node);
     }
     EXPECT_TRUE(cluster.apply(++index, ClusterState::bootstrap_command(nodes, 4)));
+    EXPECT_TRUE(cluster.apply(++index, ClusterState::raise_level_command(newest_feature_level)));
   }
   ErrorCode apply(const Bytes& command) {
     auto outcome = schema.apply(++index, command);
@@ -59,12 +60,13 @@ TEST(Schema, KeyspacesPlaceShards) {
   for (const Shard* shard : rig.cluster.shards_of("ks")) EXPECT_EQ(shard->replicas.size(), 2u);
   EXPECT_EQ(rig.apply(Schema::alter_keyspace(simple("3"))), Rig::fine);
   for (const Shard* shard : rig.cluster.shards_of("ks")) {
-    EXPECT_EQ(shard->replicas.size(), 3u);
+    EXPECT_EQ(shard->replicas.size(), 2u);
+    EXPECT_EQ(shard->target.size(), 3u);
     EXPECT_EQ(shard->epoch, Epoch{2});
   }
   EXPECT_EQ(rig.apply(Schema::alter_keyspace(keyspace({{"class", "NetworkTopologyStrategy"}, {"dc1", "1"}}))),
             Rig::fine);
-  for (const Shard* shard : rig.cluster.shards_of("ks")) EXPECT_EQ(shard->replicas.size(), 1u);
+  for (const Shard* shard : rig.cluster.shards_of("ks")) EXPECT_EQ(shard->target.size(), 1u);
   EXPECT_EQ(rig.apply(Schema::drop_keyspace("ks")), Rig::fine);
   EXPECT_TRUE(rig.cluster.shards().empty());
   EXPECT_EQ(rig.apply(Schema::drop_keyspace("ks")), ErrorCode::not_found);

@@ -76,8 +76,6 @@ Status Schema::change_view_now(ViewChange change, const TablePtr& base, View vie
 }
 
 Status Schema::check_views(const Table& base) const {
-  if (base.views.empty()) return {};
-  TRY_STATUS(cluster_.check_active(views_feature_level));
   if (base.views.size() > max_views_of_table)
     return fail(ErrorCode::invalid_argument, "Table {} cannot have more than {} views", base.name, max_views_of_table);
   for (const View& each : base.views) {

@@ -5,7 +5,6 @@
 
 namespace asterism::tables {
 
-inline constexpr FeatureLevel views_feature_level = 11;
 inline constexpr size_t max_views_of_table = 16;
 
 /// Errors: invalid_argument.

@@ -1,7 +1,6 @@
 #include "services/tables/service/neighbour_tables.h"
 
 #include "services/tables/coordinator/simulated_replicas.h"
-#include "services/tables/schema/type_levels.h"
 
 namespace asterism::cql {
 namespace neighbour_tables_test {
@@ -31,7 +30,6 @@ TEST_F(TablesOfNeighbours, ValuesAreTexts) {
 }
 
 TEST_F(TablesOfNeighbours, VectorsAreLiterals) {
-  replicas.propose(ClusterState::section_name, ClusterState::raise_level_command(tables::vectors_feature_level));
   ASSERT_TRUE(run("CREATE TABLE ks.v (k vector<text, 1> PRIMARY KEY, v vector<float, 2>)"));
   const Values row{"['a']", "[1.0, 2.5]"};
   ASSERT_TRUE(run("INSERT INTO ks.v (k, v) VALUES (?, ?)", row));
@@ -39,7 +37,6 @@ TEST_F(TablesOfNeighbours, VectorsAreLiterals) {
 }
 
 TEST_F(TablesOfNeighbours, UserTypesAreLiterals) {
-  replicas.propose(ClusterState::section_name, ClusterState::raise_level_command(tables::types_feature_level));
   ASSERT_TRUE(run("CREATE TYPE ks.p (x int, y text)"));
   ASSERT_TRUE(run("CREATE TABLE ks.v (k frozen<p> PRIMARY KEY, u p)"));
   const Values row{"{x: 1}", "{x: 2, y: 'a'}"};

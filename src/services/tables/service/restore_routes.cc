@@ -132,7 +132,6 @@ Task<Result<std::vector<RestoreRoutes::Group>>> RestoreRoutes::group(BytesView b
 RestoreRoutes::Answer RestoreRoutes::write_rows(HttpRequest request) {
   const auto level = level_in(request);
   if (!level) co_return fail(ErrorCode::corrupt, "unknown consistency level");
-  CO_TRY_STATUS(member_.cluster.check_active(balance_feature_level));
   const Instant deadline = executor_.now() + write_limit;
   if (const std::string* text = request.parameter("applied")) {
     uint64_t applied = 0;

@@ -159,7 +159,6 @@ Task<Result<boost::json::object>> Snapshots::create(std::string name) {
     co_return fail(
         ErrorCode::invalid_argument,
         "a snapshot's name has 1 to 64 letters, digits, '.', '_' and '-', and begins with a letter or digit");
-  CO_TRY_STATUS(cluster_.check_active(balance_feature_level));
   if (creating_) co_return fail(ErrorCode::already_exists, "another snapshot is being made by way of this node");
   const Flag creating(creating_);
   // What this node does not know of the schema, others must not miss in the copy.

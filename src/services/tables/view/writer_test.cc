@@ -156,11 +156,9 @@ TEST_F(Views, RowsUnderFormerKeysArePurged) {
 
 class ViewStatements : public cql::testing::Fixture {};
 
-TEST_F(ViewStatements, NeedTheirLevelAndThePermissionsOfTheBaseTable) {
+TEST_F(ViewStatements, NeedThePermissionsOfTheBaseTable) {
   const char* create = "CREATE MATERIALIZED VIEW w AS SELECT * FROM t WHERE k > 0 AND v IS NOT NULL PRIMARY KEY (v, k)";
   run("CREATE TABLE t (k int PRIMARY KEY, v int)");
-  EXPECT_THAT(run(create), HasSubstr("feature level 11"));
-  ASSERT_TRUE(cluster_.apply(1, ClusterState::raise_level_command(views_feature_level)));
   ASSERT_EQ(run(create), "applied");
   const auto on_base = [](Permission permission) {
     return std::vector<cql::Need>{{permission, cql::table_resource("ks", "t")}};

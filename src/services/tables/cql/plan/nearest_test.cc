@@ -3,26 +3,13 @@
 #include <gmock/gmock.h>
 
 #include "services/tables/cql/execute_test.h"
-#include "services/tables/schema/type_levels.h"
 
 namespace asterism::cql::testing::nearest_test {
 
 using ::testing::HasSubstr;
 
-struct VectorLevels : Fixture {};
-
-TEST_F(VectorLevels, EveryDeclarationNeedsTheLevel) {
-  ASSERT_TRUE(cluster_.apply(1, ClusterState::raise_level_command(tables::vectors_feature_level - 1)));
-  EXPECT_EQ(run("CREATE TYPE vector (x int)"), "applied");
-  EXPECT_EQ(run("CREATE TABLE t (k int PRIMARY KEY, vector frozen<vector>)"), "applied");
-  for (const char* text : {"CREATE TABLE u (k vector<int, 1> PRIMARY KEY)", "ALTER TABLE t ADD v set<vector<int, 1>>",
-                           "CREATE TYPE u (v vector<int, 1>)", "ALTER TYPE vector ADD v vector<int, 1>"})
-    EXPECT_THAT(run(text), HasSubstr("level")) << text;
-}
-
 struct Nearest : Fixture {
   Nearest() {
-    EXPECT_TRUE(cluster_.apply(1, ClusterState::raise_level_command(tables::vectors_feature_level)));
     EXPECT_EQ(run("CREATE TABLE t (k int, c int, v vector<float, 2>, b blob, PRIMARY KEY (k, c))"), "applied");
     int c = 0;
     for (const char* vector : {"[-1, 0]", "[0, 2]", "[3, 3]", "[9, 0]", "[0, 0]", "[NaN, 1]", "null"}) {

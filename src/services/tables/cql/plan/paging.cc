@@ -2,9 +2,8 @@
 
 namespace asterism::cql {
 
-// Encoding: format (u8), the fields as varints and sized bytes, then the XXH3 of all of it (u64). The stable
-// fingerprint is the upper half of the last varint, which earlier versions ignore: during an upgrade any node can
-// continue any other's page.
+// Encoding: format (u8), 8 unused bytes, the fields as varints and sized bytes, then the XXH3 of all of it (u64). The
+// fingerprint is the upper half of the last varint. During an upgrade any node must continue any other's page.
 
 constexpr uint8_t format_version = 1;
 
@@ -12,7 +11,7 @@ Bytes PagingState::encode() const {
   Bytes bytes;
   ByteWriter out(bytes);
   out.u8(format_version);
-  out.u64_be(fingerprint);
+  out.u64_be(0);
   out.varint(stage);
   out.sized(next);
   out.u8(static_cast<uint8_t>((partition ? 1 : 0) | (partition_seen ? 2 : 0)));
@@ -21,7 +20,7 @@ Bytes PagingState::encode() const {
     out.sized(partition->bytes);
   }
   out.varint(partition_rows);
-  out.varint(uint64_t{stable_fingerprint} << 32 | remaining);
+  out.varint(uint64_t{fingerprint} << 32 | remaining);
   out.u64_be(xxh3(bytes));
   return bytes;
 }
@@ -34,7 +33,7 @@ Result<PagingState> PagingState::decode(BytesView bytes) {
   ByteReader in(content);
   if (in.u8() != format_version) return malformed();
   PagingState state;
-  state.fingerprint = in.u64_be();
+  (void)in.u64_be();
   state.stage = static_cast<uint32_t>(in.varint());
   state.next = Bytes(in.sized());
   const uint8_t flags = in.u8();
@@ -48,7 +47,7 @@ Result<PagingState> PagingState::decode(BytesView bytes) {
   state.partition_rows = static_cast<uint32_t>(in.varint());
   const uint64_t halves = in.varint();
   state.remaining = static_cast<uint32_t>(halves);
-  state.stable_fingerprint = static_cast<uint32_t>(halves >> 32);
+  state.fingerprint = static_cast<uint32_t>(halves >> 32);
   if (in.failed() || !in.at_end() || flags > 3) return malformed();
   return state;
 }

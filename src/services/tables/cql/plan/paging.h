@@ -8,10 +8,9 @@
 namespace asterism::cql {
 
 struct PagingState {
-  uint64_t fingerprint = 0;         // of the query and its values
-  uint32_t stable_fingerprint = 0;  // see SelectPlan; 0 in states of earlier versions
-  uint32_t stage = 0;               // which of the query's reads
-  Bytes next;                       // as ReadPage::next, without the table's number in ranges; empty: from the start
+  uint32_t fingerprint = 0;  // of the query and its values
+  uint32_t stage = 0;        // which of the query's reads
+  Bytes next;                // as ReadPage::next, without the table's number in ranges; empty: from the start
   std::optional<PartitionKey> partition;  // the one that was being read
   uint32_t partition_rows = 0;            // rows or groups of it that were given already
   bool partition_seen = false;            // it had rows

@@ -61,7 +61,6 @@ std::string default_index_name(const tables::Keyspace& keyspace, const Table& ta
 }  // namespace
 
 Answer<SchemaStep> make_index_step(const CreateIndex& statement, const tables::Schema& schema) {
-  TRY_STATUS(answer(schema.cluster().check_active(tables::indexes_feature_level)));
   Index index;
   TRY_STATUS(take_class_and_options(statement, index));
   const tables::Keyspace* keyspace = schema.keyspace(statement.table.keyspace);

@@ -9,22 +9,9 @@ namespace plan_indexes_test {
 using tables::Schema;
 using ::testing::HasSubstr;
 
-class IndexesBelowTheirLevel : public Fixture {};
-
-TEST_F(IndexesBelowTheirLevel, AreRefused) {
-  run("CREATE TABLE t (k int PRIMARY KEY, v int)");
-  EXPECT_THAT(run("CREATE INDEX ON t (v)"), HasSubstr("feature level 11"));
-  Table table = *schema_.table("ks", "t");
-  table.indexes = {{.name = "i", .column = "v"}};
-  EXPECT_FALSE(schema_.apply(100, Schema::create_index(table, table.indexes[0])));
-  table.name = "restored";
-  EXPECT_FALSE(schema_.check_creation(Schema::create_table(table)));
-}
-
 class IndexStatements : public Fixture {
  protected:
   IndexStatements() {
-    EXPECT_TRUE(cluster_.apply(1, ClusterState::raise_level_command(tables::indexes_feature_level)));
     change("CREATE TABLE t (k int, c int, v int, w int, n text, l list<int>, f frozen<set<int>>, PRIMARY KEY (k, c))");
   }
   void change(std::string_view statement) { EXPECT_EQ(run(statement), "applied") << statement; }

@@ -258,7 +258,7 @@ class StepMaker {
       return std::unexpected(already_exists(keyspace, name));
     }
     TRY(tables::Table table, TableMaker(statement, schema_.types(keyspace)).run());
-    TRY_STATUS(answer(check_counters(table, schema_.cluster())));
+    TRY_STATUS(answer(check_counters(table)));
     if (table.id.empty()) table.id = random_uuid(random_);
     for (const auto& [other_name, other] : schema_.keyspaces())
       for (const auto& [table_name, there] : other.tables)

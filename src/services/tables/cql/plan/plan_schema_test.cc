@@ -33,7 +33,9 @@ class Definitions : public Fixture {
     return made != nullptr ? made->replication : Replication();
   }
   Replication altered(const std::string& wanted) {
-    EXPECT_EQ(run("ALTER KEYSPACE made WITH replication = " + wanted), "applied") << wanted;
+    QueryOptions options;
+    options.deadline = clock_.now() + 1s;  // too short to wait for the new replicas, which nothing fills here
+    EXPECT_EQ(run("ALTER KEYSPACE made WITH replication = " + wanted, options), "applied") << wanted;
     return schema_.keyspace("made")->replication;
   }
   void expect_refused(const std::string& statement, CqlErrorCode code, const std::string& words) {
@@ -46,17 +48,6 @@ class Definitions : public Fixture {
 Replication topology(Replication factors) {
   factors["class"] = "NetworkTopologyStrategy";
   return factors;
-}
-
-TEST_F(Definitions, AnotherReplicationGetsAWarningWhereShardsCannotMoveYet) {
-  const auto warnings = [&](const std::string& options) {
-    return execute(plan("ALTER KEYSPACE made WITH " + options), {}).warnings;
-  };
-  ASSERT_LT(cluster_.level(), filled_replicas_feature_level);
-  replication("{'class': 'SimpleStrategy', 'replication_factor': 1}");
-  EXPECT_THAT(warnings("replication = {'class': 'SimpleStrategy', 'replication_factor': 2}"),
-              ::testing::ElementsAre(HasSubstr("reads may miss rows")));
-  EXPECT_TRUE(warnings("durable_writes = false").empty());
 }
 
 TEST_F(Definitions, AKeyspaceHasReplicasWhateverIsLeftOut) {

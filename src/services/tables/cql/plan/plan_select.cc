@@ -26,8 +26,7 @@ class SelectPlanner {
     TRY_STATUS(distinct());
     TRY(plan_->nearest, plan_nearest(select_, *plan_, specs_));
     if (!plan_->nearest) TRY_STATUS(order_by());
-    plan_->fingerprint = fingerprint(true);
-    plan_->stable_fingerprint = fingerprint(!select_.selectors.empty());
+    plan_->fingerprint = fingerprint();
     if (select_.json) select_as_json();
     return std::shared_ptr<const SelectPlan>(std::move(plan_));
   }
@@ -222,10 +221,10 @@ class SelectPlanner {
     return {};
   }
 
-  uint64_t fingerprint(bool with_columns) const {
+  uint64_t fingerprint() const {
     Bytes text = plan_->table->id;
     ByteWriter out(text);
-    if (with_columns)
+    if (!select_.selectors.empty())
       for (const Selection& selection : plan_->selections) out.sized(selection.name);
     for (const Relation& relation : select_.where) {
       out.u8(static_cast<uint8_t>(relation.op));
@@ -234,8 +233,7 @@ class SelectPlanner {
     }
     for (const Column* column : plan_->group_by) out.sized(column->name);
     if (plan_->group_by_call) out.sized(plan_->group_by_call->name);
-    // An earlier version takes several keys in another order: it must not go on with a page of this one's.
-    // It tells them by IN, however many values that has.
+    // Every IN counts, however many values it has. All nodes must compute the same, also during an upgrade.
     const bool several = plan_->where.partitions == WherePlan::Partitions::keys &&
                          std::ranges::any_of(select_.where, [&](const Relation& relation) {
                            const Column* column = plan_->table->find(relation.columns[0]);

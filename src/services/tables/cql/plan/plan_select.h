@@ -66,9 +66,8 @@ struct SelectPlan {
   std::shared_ptr<const NearestPlan> nearest;  // ORDER BY … ANN OF; then `order_by` is empty
   RareExpression limit, per_partition_limit;
   std::vector<Selection> selections;
-  /// Tells paging states of different queries apart.
+  /// Tells paging states of different queries apart. It omits the columns behind *, which may change between two pages.
   uint64_t fingerprint = 0;
-  uint64_t stable_fingerprint = 0;  // the same without the columns behind *, which may change between two pages
 
   bool aggregated() const { return !aggregates.empty() || !group_by.empty(); }
 };

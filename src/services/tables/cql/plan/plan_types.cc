@@ -23,7 +23,6 @@ Answer<SchemaStep> missing_type(const QualifiedName& type, bool if_exists) {
 
 Answer<SchemaStep> make_type_step(const CreateType& statement, const Schema& schema) {
   const auto& [keyspace, name, at] = statement.type;
-  TRY_STATUS(answer(schema.cluster().check_active(tables::types_feature_level)));
   if (schema.keyspace(keyspace) == nullptr) return invalid("Keyspace '{}' doesn't exist", keyspace);
   if (schema.types(keyspace).contains(name)) {
     if (statement.if_not_exists) return SchemaStep();

@@ -9,31 +9,19 @@ namespace plan_types_test {
 using tables::Schema;
 using ::testing::HasSubstr;
 
-class TypesBelowTheirLevel : public Fixture {};
-
-TEST_F(TypesBelowTheirLevel, AreRefused) {
-  EXPECT_THAT(run("CREATE TYPE p (x int)"), HasSubstr("feature level 10"));
-  EXPECT_FALSE(schema_.apply(100, Schema::create_type({"ks", "p", {{"x", "int"}}})));
-}
-
 class TypeStatements : public Fixture {
  protected:
-  TypeStatements() {
-    EXPECT_TRUE(cluster_.apply(1, ClusterState::raise_level_command(tables::types_feature_level)));
-    change("CREATE TYPE p (x int, y text)");
-  }
+  TypeStatements() { change("CREATE TYPE p (x int, y text)"); }
   void change(std::string_view statement) { EXPECT_EQ(run(statement), "applied") << statement; }
 };
 
-TEST_F(TypeStatements, DeepTypesNeedALaterLevel) {
+TEST_F(TypeStatements, TypesNestDeeperThan16Levels) {
   change("CREATE TYPE d2 (x int)");
   for (int depth = 3; depth <= 16; ++depth) change(fmt::format("CREATE TYPE d{} (x frozen<d{}>)", depth, depth - 1));
   change("CREATE TABLE t (k int PRIMARY KEY, v d16)");
   const auto deeper = {"CREATE TYPE d17 (x frozen<d16>)", "ALTER TYPE d2 ADD y tuple<int>",
                        "ALTER TABLE t ADD w tuple<d16>",
                        "CREATE TYPE spelled (x tuple<tuple<tuple<tuple<tuple<tuple<tuple<tuple<int>>>>>>>>)"};
-  for (const char* statement : deeper) EXPECT_TRUE(run(statement).contains("feature level")) << statement;
-  ASSERT_TRUE(cluster_.apply(2, ClusterState::raise_level_command(newest_feature_level)));
   for (const char* statement : deeper) change(statement);
 }
 

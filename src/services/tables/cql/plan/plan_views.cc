@@ -77,7 +77,6 @@ Answer<SchemaStep> no_such_view(const QualifiedName& view, bool if_exists) {
 }  // namespace
 
 Answer<SchemaStep> make_view_step(const CreateView& statement, const tables::Schema& schema, Random& random) {
-  TRY_STATUS(answer(schema.cluster().check_active(tables::views_feature_level)));
   const auto& [keyspace, name, at] = statement.view;
   if (statement.base.keyspace != keyspace)
     return invalid("Cannot create a materialized view on a table in a different keyspace");

@@ -1,4 +1,4 @@
-#include "services/tables/schema/type_levels.h"
+#include "services/tables/schema/replay.h"
 
 #include <algorithm>
 
@@ -6,9 +6,16 @@
 #include "services/tables/schema/keyspace_types.h"
 #include "services/tables/schema/schema.pb.h"
 
-namespace asterism::tables {
+namespace asterism::tables::replay {
 
 namespace {
+
+constexpr FeatureLevel user_types_level = 10;
+/// Indexes, views, vectors, and types that nest deeper than earlier_max_type_depth.
+constexpr FeatureLevel indexes_level = 11;
+constexpr FeatureLevel abandoning_level = 17;
+/// Names of tables and views beyond name_length_max.
+constexpr FeatureLevel long_names_level = 18;
 
 constexpr int earlier_max_type_depth = 16;
 
@@ -74,12 +81,26 @@ bool declares_long_name(const pb::SchemaCommand& command) {
          is_long(command.change_view().view());
 }
 
-}  // namespace
-
-Status check_type_levels(const pb::SchemaCommand& command, const Schema& schema) {
-  if (declares_long_name(command)) TRY_STATUS(schema.cluster().check_active(long_names_feature_level));
-  if (schema.cluster().level() >= vectors_feature_level || !declares_later_type(command, schema)) return {};
-  return schema.cluster().check_active(vectors_feature_level);
+bool creates_index_or_view(const pb::SchemaCommand& command) {
+  const bool creates_view =
+      command.has_change_view() && static_cast<ViewChange>(command.change_view().change()) == ViewChange::create;
+  const pb::Table& restored = command.create_table();
+  return command.has_create_index() || creates_view || !restored.indexes().empty() || !restored.views().empty();
 }
 
-}  // namespace asterism::tables
+}  // namespace
+
+Status check_replayed(const pb::SchemaCommand& command, const Schema& schema) {
+  const ClusterState& cluster = schema.cluster();
+  if (declares_long_name(command)) TRY_STATUS(cluster.check_active(long_names_level));
+  if (cluster.level() >= indexes_level) return {};
+  if (declares_later_type(command, schema) || creates_index_or_view(command))
+    return cluster.check_active(indexes_level);
+  if (command.has_create_type() || command.has_alter_type() || command.has_drop_type())
+    return cluster.check_active(user_types_level);
+  return {};
+}
+
+bool abandons_down_members(FeatureLevel level) { return level >= abandoning_level; }
+
+}  // namespace asterism::tables::replay
