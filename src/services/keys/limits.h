@@ -2,29 +2,17 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <string_view>
 
-#include "engine/cluster/feature_level.h"
-
 namespace asterism::keys {
-
-/// The groups of Redis's and ZooKeeper's data.
-inline constexpr FeatureLevel keys_feature_level = 14;
-/// Settings for eviction and events, one line for blocked clients, tracking, and the commands with flag::added.
-inline constexpr FeatureLevel cache_feature_level = 18;
-/// Scripts above maxmemory follow Redis's rule, with the flag allow-oom.
-inline constexpr FeatureLevel script_oom_feature_level = 19;
-/// HSCAN, SSCAN and ZSCAN follow their COUNT also in a small key, if it has a long member or value.
-inline constexpr FeatureLevel paged_members_feature_level = 19;
-/// Calls.is_proxied.
-inline constexpr FeatureLevel proxied_scripts_feature_level = 19;
 
 /// Whose commands, replies and errors it follows.
 inline constexpr std::string_view redis_version = "7.0.15";
 
 inline constexpr uint32_t databases = 16;
 inline constexpr size_t key_bytes_max = 64 << 10;
-/// Of a command with its arguments, of all commands of a transaction, and of a reply, from cache_feature_level on.
+/// Of a command with its arguments, of all commands of a transaction, and of a reply.
 inline constexpr size_t large_bytes_max = 160 << 20;
 /// The same within one entry of the log. It also bounds a message, a field's name and a member of a set.
 inline constexpr size_t request_bytes_max = 14 << 20, reply_bytes_max = 14 << 20;

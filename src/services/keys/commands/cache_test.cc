@@ -1,4 +1,4 @@
-// maxmemory, and what the commands of feature level 18 must not do below it.
+// maxmemory.
 #include <gmock/gmock.h>
 
 #include "engine/base/hash.h"
@@ -89,25 +89,10 @@ TEST_F(RedisCache, TheLeaderChoosesKeysThatNobodyHasRead) {
   EXPECT_EQ(run_(fmt::format("exists {} {}", rewritten, victims.keys(1).name())), "1");
 }
 
-TEST_F(RedisCache, ReplicasOfTheEarlierLevelAnswerAsThatRelease) {
-  Outcome outcome;
-  run_calls({.map = run_.map, .head = run_.head, .mode = Stage::Mode::trial, .level = cache_feature_level - 1},
-            run_.calls_of({"pfadd a b", "eval 'return redis.pcall(\"pfadd\", \"a\")' 0"}), outcome);
-  EXPECT_EQ(TestDatabases::text_of(outcome),
-            "-ERR a replica does not know this command, -ERR Unknown Redis command called from script");
-}
-
-TEST_F(RedisCache, AScriptThatHasWrittenGoesOnAboveMaxmemoryFromItsFeatureLevelOn) {
+TEST_F(RedisCache, AScriptThatHasWrittenGoesOnAboveMaxmemory) {
   run_("rpush jobs a b");
   configure({.bytes_max = 1});
-  const Calls calls = run_.calls_of({R"(eval 'return redis.call("rpush", "active", redis.call("lpop", "jobs"))' 0)"});
-  const auto reply_at = [&](FeatureLevel level) {
-    Outcome outcome;
-    run_calls({.map = run_.map, .head = run_.head, .mode = Stage::Mode::trial, .level = level}, calls, outcome);
-    return TestDatabases::text_of(outcome);
-  };
-  EXPECT_EQ(reply_at(script_oom_feature_level), "1");
-  EXPECT_EQ(reply_at(script_oom_feature_level - 1), "-OOM command not allowed when used memory > 'maxmemory'.");
+  EXPECT_EQ(run_(R"(eval 'return redis.call("rpush", "active", redis.call("lpop", "jobs"))' 0)"), "1");
 }
 
 TEST_F(RedisCache, ADamagedPayloadLeavesTheKeyThatItWouldReplace) {

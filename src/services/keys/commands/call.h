@@ -1,6 +1,7 @@
 // One command while it runs: its arguments, its reply, and the keys. Pure.
 #pragma once
 
+#include "engine/cluster/feature_level.h"
 #include "services/keys/commands/command.h"
 #include "services/keys/resp/reply.h"
 #include "services/keys/resp/slot.h"
@@ -35,6 +36,7 @@ struct Caller {
   bool is_proxied = false;
   /// The command has blocked before.
   bool is_retry = false;
+  /// Of the entry; see replay.h.
   FeatureLevel level = newest_feature_level;
   /// Not all replicas run the command, so its reply may tell what only this one knows.
   bool is_unlogged = false;

@@ -1,6 +1,7 @@
 #include "services/keys/commands/calls.h"
 
 #include "engine/base/work.h"
+#include "services/keys/commands/replay.h"
 #include "services/keys/commands/table.h"
 #include "services/keys/commands/waiters.h"
 #include "services/keys/resp/request.h"
@@ -27,14 +28,14 @@ class CallsRun {
                 .seed = calls.seed,
                 .lacks_disk = calls.lacks_disk,
                 .may_block = !calls.is_transaction,
-                .is_proxied = calls.is_proxied && stage.level >= proxied_scripts_feature_level,
+                .is_proxied = calls.is_proxied && replay::knows_proxied_clients(stage.level),
                 .is_retry = calls.is_retry,
                 .level = stage.level,
                 .is_unlogged = stage.mode != Stage::Mode::write,
-                .waits_in_line = calls.waits_in_line && stage.level >= cache_feature_level,
+                .waits_in_line = calls.waits_in_line && replay::has_lines(stage.level),
                 .overtakes = calls.overtakes,
                 .ticket = calls.ticket,
-                .grants = stage.level >= cache_feature_level ? BytesView(calls.grants) : BytesView()},
+                .grants = replay::has_grants(stage.level) ? BytesView(calls.grants) : BytesView()},
         outcome_(outcome),
         reply_(outcome.replies, calls.is_resp3 ? resp::Protocol::resp3 : resp::Protocol::resp2) {
     const SlotRange slots = SlotRange::of(stage.group, stage.head);
@@ -102,7 +103,7 @@ class CallsRun {
     }
     outcome_.failed += replies[start] == '-';
     work_ += keys.draft.budget.work();
-    if (stage_.level >= long_commands_feature_level)
+    if (replay::ends_costly_entries(stage_.level))
       work_ += (script_instructions_max - keys.draft.budget.instructions) / instructions_per_work;
     return is_wanted && replies.size() < outcome_bytes_wanted && work_ < outcome_work_wanted;
   }
@@ -113,7 +114,7 @@ class CallsRun {
       reply_.buffer() += arguments_[1];
       return {};
     }
-    const Command* command = arguments_.empty() ? nullptr : find_command(arguments_[0], stage_.level);
+    const Command* command = arguments_.empty() ? nullptr : replay::find_command(arguments_[0], stage_.level);
     if (command == nullptr) return fail(ErrorCode::unsupported, "a replica does not know this command");
     name_operation(command->name);
     caller_.ahead = 0;

@@ -1,6 +1,7 @@
 // Runs a client's commands, one after another or as a transaction. Pure.
 #pragma once
 
+#include "engine/cluster/feature_level.h"
 #include "services/keys/commands/call_format.h"
 #include "services/keys/store/keyspace.h"
 
@@ -53,6 +54,7 @@ struct Stage {
   Mode mode = Mode::read;
   Room room = Room::small;
   std::function<Status(Keyspace&)> commit{};
+  /// Of the entry; see replay.h.
   FeatureLevel level = newest_feature_level;
   /// Called when the commands have done so much work that their replies should not wait for those of others.
   std::function<void()> on_costly{};

@@ -23,7 +23,7 @@ inline constexpr uint32_t blocks = 8, no_script = 16;
 inline constexpr uint32_t logged = 32;
 /// It is recorded in the audit log: see Caller::acts.
 inline constexpr uint32_t audited = 64;
-/// It exists from cache_feature_level on.
+/// It is unknown to the oldest entries: see replay::find_command().
 inline constexpr uint32_t added = 128;
 /// It reads a key without counting as a use of it.
 inline constexpr uint32_t peeks = 256;

@@ -1,5 +1,6 @@
 #include "services/keys/commands/follow.h"
 
+#include "services/keys/commands/replay.h"
 #include "services/keys/commands/table.h"
 #include "services/keys/resp/request.h"
 
@@ -82,7 +83,7 @@ class FollowRun {
 
   Status run_request(Keyspace& keys, BytesView request) {
     resp::unpack(request, arguments_);
-    const Command* command = arguments_.empty() ? nullptr : find_command(arguments_[0], stage_.level);
+    const Command* command = arguments_.empty() ? nullptr : replay::find_command(arguments_[0], stage_.level);
     if (command == nullptr) return refusal("unknown command");
     Bytes replies;
     resp::Reply reply(replies, resp::Protocol::resp2);

@@ -126,7 +126,6 @@ TEST_F(RedisFieldExpiry, RejectsWhatIsBeyondItsLimits) {
   EXPECT_THAT(run_("hexpire h 9223372036854775807 fields 1 a"), testing::HasSubstr("invalid expire time"));
   EXPECT_THAT(run_("hsetex h fields 9223372036854775807 a 1"), testing::HasSubstr("wrong number"));
   EXPECT_EQ(run_("httl h fields 1 a"), "[-1]");
-  EXPECT_EQ(find_command("hexpire", cache_feature_level - 1), nullptr);
 }
 
 TEST_F(RedisFieldExpiry, AHashEndsWithItsLastField) {

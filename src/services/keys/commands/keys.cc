@@ -1,4 +1,5 @@
 // The commands for keys of any type.
+#include "services/keys/commands/replay.h"
 #include "services/keys/commands/table.h"
 
 namespace asterism::keys::any_type {
@@ -133,7 +134,7 @@ Status tell_use(Call& call, bool is_frequency) {
 
 /// For the tools that show them: one reference, and the encoding that Redis has for a large value of this type.
 Status object(Call& call) {
-  if (call.left() == 2 && call.caller.level >= cache_feature_level) {
+  if (call.left() == 2 && replay::tells_uses(call.caller.level)) {
     if (call.option("idletime")) return tell_use(call, false);
     if (call.option("freq")) return tell_use(call, true);
   }

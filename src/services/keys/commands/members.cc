@@ -4,6 +4,7 @@
 #include <set>
 
 #include "engine/base/hash.h"
+#include "services/keys/commands/replay.h"
 #include "services/keys/resp/number.h"
 
 namespace asterism::keys {
@@ -29,7 +30,7 @@ Result<std::vector<Tree::Item>> gather_page(Call& call, Key& key, Ranks range, u
   Status held;
   TRY_STATUS(key.members.visit(range.from, range.to, [&](BytesView at, BytesView value) {
     bytes += at.size() + value.size();
-    const bool is_full = bytes > page_bytes_wanted && call.caller.level >= cache_feature_level;
+    const bool is_full = bytes > page_bytes_wanted && replay::bounds_page_bytes(call.caller.level);
     if (is_full && !items.empty() && hash_in(at) != hash_in(items.back().key)) {
       cursor = hash_in(at);
       return false;
@@ -44,7 +45,8 @@ Result<std::vector<Tree::Item>> gather_page(Call& call, Key& key, Ranks range, u
 /// Redis sends such a set in one reply, and in ascending order.
 Result<bool> is_set_of_integers(Call& call, Key& key) {
   const uint64_t size = key.members.size();
-  if (key.type != Type::set || size > ordered_integers_max || call.caller.level < cache_feature_level) return false;
+  if (key.type != Type::set || size > ordered_integers_max || !replay::orders_integer_sets(call.caller.level))
+    return false;
   bool are_integers = true;
   TRY_STATUS(key.members.visit(
       0, size, [&](BytesView at, BytesView) { return are_integers = resp::parse_integer(member_in(at)).has_value(); }));
@@ -54,7 +56,7 @@ Result<bool> is_set_of_integers(Call& call, Key& key) {
 Result<bool> is_scanned_at_once(Call& call, Key& key) {
   const uint64_t size = member_count(key);
   if (size > scanned_at_once) return false;
-  if (call.caller.level < paged_members_feature_level) return true;
+  if (!replay::pages_long_members(call.caller.level)) return true;
   bool are_short = true;
   TRY_STATUS(key.members.visit(0, size, [&](BytesView at, BytesView stored) {
     ByteReader value(stored);

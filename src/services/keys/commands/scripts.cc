@@ -4,6 +4,7 @@
 #include "engine/base/ascii.h"
 #include "services/keys/commands/eviction.h"
 #include "services/keys/commands/grants.h"
+#include "services/keys/commands/replay.h"
 #include "services/keys/commands/table.h"
 #include "services/keys/script/shebang.h"
 
@@ -31,7 +32,7 @@ Result<Key> keep(Call& call, BytesView source, uint64_t expiry_ms) {
 /// As in Redis, a script is not stopped for maxmemory once it has written, and it can catch the error before that.
 Status execute_for_script(const Command& command, Arguments arguments, Caller& caller, Keyspace& keys,
                           resp::Reply& reply) {
-  if (caller.level < script_oom_feature_level) return execute(command, arguments, caller, keys, reply);
+  if (!replay::admits_whole_scripts(caller.level)) return execute(command, arguments, caller, keys, reply);
   if (command.has(flag::grows) && !caller.may_exceed_maxmemory) {
     TRY(const bool is_full, eviction::is_full(keys));
     if (is_full) {
@@ -46,7 +47,7 @@ Status execute_for_script(const Command& command, Arguments arguments, Caller& c
 /// A script that declares flags and may write is refused as a whole, unless one of them is allow-oom.
 Status admit_by_flags(Call& call, const LuaCall& lua) {
   const bool may_write = lua.access == LuaCall::Access::write;
-  if (call.caller.level < script_oom_feature_level || !lua.flags.is_declared || !may_write) return {};
+  if (!replay::admits_whole_scripts(call.caller.level) || !lua.flags.is_declared || !may_write) return {};
   TRY(const bool is_refused, lua.flags.allow_oom ? false : eviction::is_full(call.keys));
   if (is_refused) return refuse("{}", out_of_memory);
   call.caller.may_exceed_maxmemory = true;
@@ -54,10 +55,10 @@ Status admit_by_flags(Call& call, const LuaCall& lua) {
 }
 
 Status run_for_script(Arguments arguments, Caller& caller, Keyspace& keys, LuaCall::Access access, resp::Reply& reply) {
-  const Command* command = find_command(arguments[0], caller.level);
+  const Command* command = replay::find_command(arguments[0], caller.level);
   if (access == LuaCall::Access::none)
     reply.error("ERR Redis commands are not allowed while a library is loaded");
-  else if (command == nullptr && is_word(arguments[0], "info") && caller.level >= cache_feature_level)
+  else if (command == nullptr && is_word(arguments[0], "info") && replay::has_info_in_scripts(caller.level))
     reply.verbatim(fmt::format("# Server\r\nredis_version:{}\r\n\r\n# Replication\r\nrole:master\r\n", redis_version));
   else if (command == nullptr)
     reply.error("ERR Unknown Redis command called from script");

@@ -1,4 +1,5 @@
 // The commands of sorted sets that take a range of ranks, scores or names.
+#include "services/keys/commands/replay.h"
 #include "services/keys/commands/sorted_set.h"
 #include "services/keys/commands/table.h"
 #include "services/keys/resp/number.h"
@@ -125,7 +126,7 @@ Status remove_range(Call& call, By by) {
     TRY_STATUS(key.remove());
     return call.answer_count(range.size());
   }
-  if (call.caller.level >= long_commands_feature_level) {
+  if (replay::removes_whole_ranges(call.caller.level)) {
     TRY_STATUS(set.remove(range));
   } else {
     TRY(const auto members, set.gather(range));

@@ -1,4 +1,5 @@
 // XPENDING and XINFO, which describe streams and their groups.
+#include "services/keys/commands/replay.h"
 #include "services/keys/commands/stream_group.h"
 #include "services/keys/commands/table.h"
 
@@ -117,7 +118,7 @@ Status write_position(Call& call, StreamGroup& group) {
   const int64_t lag = static_cast<int64_t>(group.stream.head.entries_added()) - read;
   call.reply.bulk("lag");
   // It is negative where ENTRIESREAD has named more entries than were added.
-  const bool is_known = read >= 0 && (lag >= 0 || call.caller.level >= cache_feature_level);
+  const bool is_known = read >= 0 && (lag >= 0 || replay::shows_negative_lag(call.caller.level));
   is_known ? call.reply.integer(lag) : call.reply.null();
   return {};
 }

@@ -5,6 +5,7 @@
 #include "services/keys/commands/events.h"
 #include "services/keys/commands/eviction.h"
 #include "services/keys/commands/grants.h"
+#include "services/keys/commands/replay.h"
 
 namespace asterism::keys {
 
@@ -75,16 +76,6 @@ const Command* find_command(BytesView name) {
   return by_name.find(name);
 }
 
-const Command* find_command(BytesView name, FeatureLevel level) {
-  const Command* command = find_command(name);
-  return command != nullptr && command->has(flag::added) && level < cache_feature_level ? nullptr : command;
-}
-
-Status check_level(const Command& command, FeatureLevel level) {
-  if (!command.has(flag::added) || level >= cache_feature_level) return {};
-  return refuse("ERR '{}' needs feature level {}: upgrade all nodes", command.name, cache_feature_level);
-}
-
 std::string act_of(const Command& command, Arguments arguments, uint32_t database) {
   const auto number = [&](size_t place) {
     return place < arguments.size() ? to_integer(arguments[place]).value_or(-1) : -1;
@@ -102,8 +93,7 @@ std::string act_of(const Command& command, Arguments arguments, uint32_t databas
 static void note_act(const Command& command, Arguments arguments, const Status& done, Caller& caller) {
   constexpr size_t acts_max = 64;
   Bytes act = act_of(command, arguments, caller.database);
-  // Replicas store outcomes, and those of earlier releases would store other bytes.
-  if (act.empty() || caller.acts.size() == acts_max || caller.level < long_commands_feature_level) return;
+  if (act.empty() || caller.acts.size() == acts_max || !replay::records_acts(caller.level)) return;
   if (caller.is_sharded()) act += fmt::format(" IN SLOTS {}-{}", caller.first_slot, caller.end_slot - 1);
   if (!done) act += '\n' + done.error().message;
   if (std::ranges::count(caller.acts, act) == 0) caller.acts.push_back(std::move(act));

@@ -35,10 +35,6 @@ Commands string_commands();
 const std::vector<const Command*>& all_commands();
 /// In any letter case. Null: there is none.
 const Command* find_command(BytesView name);
-/// The same among those that all replicas know at this level.
-const Command* find_command(BytesView name, FeatureLevel level);
-/// For a client's node. Errors: invalid_argument.
-Status check_level(const Command& command, FeatureLevel level);
 
 /// Checks arity, permission and slots, runs the command, and writes its reply, which may be an error reply. Errors,
 /// after which the caller drops the keyspace's changes: too_large, corrupt, io.

@@ -249,7 +249,6 @@ const Command* Client::find_on_port(const local::LocalCommand*& local) const {
 
 Status Client::check_state(const Command& command) const {
   TRY_STATUS(command.check_arity(arguments_));
-  if (command.has(flag::added)) TRY_STATUS(check_level(command, server.level()));
   if (!is_logged_in() && !command.has(local::before_login)) return refuse("NOAUTH Authentication required.");
   if (protocol == resp::Protocol::resp2 && subscription_count() > 0 && !command.has(local::while_subscribed))
     return refuse(
@@ -344,7 +343,6 @@ bool Client::joins_batch(BytesView request, uint32_t group, uint32_t& flags) {
   resp::unpack(request, arguments_);
   const Command* command = find_command(arguments_[0]);
   if (command == nullptr || command->name == "cluster" || !command->check_arity(arguments_)) return false;
-  if (command->has(flag::added) && !check_level(*command, server.level())) return false;
   // OBJECT may ask for what only the leader knows, so it joins no write.
   const bool has_object = command->name == "object" || commands_.front()->name == "object";
   if (has_object && command != commands_.front()) return false;
@@ -394,7 +392,7 @@ void Client::fill_in_script(size_t request) {
 /// For a request behind the first. False: it is not added, and begins the next batch.
 bool Client::add_to_proxy_batch(BytesView request, ProxyBatch& batch) {
   resp::unpack(request, arguments_);
-  const Command* command = find_command(arguments_[0], server.level());
+  const Command* command = find_command(arguments_[0]);
   if (command == nullptr || !ProxyBatch::takes(*command) || !command->check_arity(arguments_)) return false;
   const std::vector<BytesView> keys = command->keys_in(arguments_);
   if (keys.empty() || (user && !server.limits.take(user->role(), active_at))) return false;

@@ -150,8 +150,6 @@ Task<Status> set_tracking(Request& request) {
   }
   if (!request.option("on")) co_return syntax_error();
   if (client.is_sentinel) co_return refuse("ERR a Sentinel tracks no keys");
-  if (server.level() < cache_feature_level)
-    co_return refuse("ERR CLIENT TRACKING needs feature level {}: upgrade all nodes", cache_feature_level);
   CO_TRY(TrackingOptions options, take_tracking_options(request));
   if (options.redirect != 0 && !co_await server.tracking.redirects.may_redirect(client, options.redirect))
     co_return no_redirect_target();

@@ -55,7 +55,6 @@ Task<Status> CommandBatch::admit(const Words& words, resp::Value& reply) {
   const Command* command = find_command(name);
   if (command == nullptr) co_return refuse("ERR unknown command '{}'", name.substr(0, unknown_name_bytes_shown));
   CO_TRY_STATUS(command->check_arity(arguments));
-  CO_TRY_STATUS(check_level(*command, server_.level()));
   if (user_ && !server_.limits.take(user_->role(), server_.context.executor.now()))
     co_return refuse("ERR user '{}' has made more requests than its requests_per_second", user_->role());
 

@@ -154,11 +154,9 @@ Status check_own(const Client& client, const Setting& setting, BytesView value) 
 
 Task<Status> set_replicated(Client& client, const proto::Configure& change) {
   CO_TRY(const Settings stored, co_await replicated_settings(client));
-  const bool is_allowed = client.check_superuser("") && client.server.level() >= cache_feature_level;
   // Clients set what they rely on, which needs no rights where it is so already.
-  if (!is_allowed && configured(stored, change) == stored) co_return Status();
+  if (!client.check_superuser("") && configured(stored, change) == stored) co_return Status();
   CO_TRY_STATUS(client.check_superuser("CONFIG SET of eviction and events"));
-  if (!is_allowed) co_return refuse("ERR this setting needs feature level {}: upgrade all nodes", cache_feature_level);
   proto::Entry entry;
   *entry.mutable_configure() = change;
   for (uint32_t shard = 0; shard < (client.is_cluster ? client.server.groups.slot_groups() : 1); ++shard)

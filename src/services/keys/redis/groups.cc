@@ -39,7 +39,6 @@ KeyGroups::KeyGroups(const ServiceContext& context)
             .folder = "keys",
             .groups = 1 + root_groups,
             .rpc_method = groups_rpc,
-            .level = keys_feature_level,
             .splitting = root_groups,
             .groups_least = static_cast<uint32_t>(context.settings.number(redis_groups_setting).value_or(0))},
            [this](const GroupMachine::Context& of) {
@@ -193,10 +192,6 @@ Task<Result<KeyGroups::Statistics>> KeyGroups::statistics(uint32_t group) {
   Statistics statistics;
   if (info(group) == nullptr) co_return statistics;
   const Instant until = context_.executor.now() + limit;
-  if (context_.member.cluster.level() < cache_feature_level) {
-    CO_TRY(statistics.head, co_await head(group, until));
-    co_return statistics;
-  }
   proto::Question question;
   question.set_statistics(true);
   CO_TRY(const std::optional<Bytes> bytes, co_await set_.query(group, question.SerializeAsString(), until));

@@ -8,9 +8,6 @@
 namespace asterism::keys {
 
 Task<Result<OutcomePtr>> LargeCalls::write(KeyGroups::Target target, const Calls& calls) {
-  if (context_.member.cluster.level() < cache_feature_level)
-    co_return refuse("ERR more than {} MiB at once need feature level {}: upgrade all nodes", request_bytes_max >> 20,
-                     cache_feature_level);
   if (calls.lacks_disk)
     co_return refuse("OOM command not allowed while the disk is nearly full; delete keys or add disk space");
   CO_TRY(const proto::Piece next, co_await upload(target.group, calls.requests));

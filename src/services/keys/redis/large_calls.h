@@ -12,11 +12,10 @@ class LargeCalls {
   LargeCalls(const ServiceContext& context, KeyGroups& groups) : context_(context), groups_(groups) {}
 
   static bool have_large_requests(const Calls& calls) {
-    constexpr size_t slack_bytes = 64;  // so that none is large that earlier releases took
     size_t bytes = 0;
     for (const BytesView request : calls.requests) bytes += request.size() + sizeof(uint64_t);
     for (const proto::Watched& key : calls.watched) bytes += key.name().size() + watched_overhead_bytes;
-    return bytes > request_bytes_max + slack_bytes;
+    return bytes > request_bytes_max;
   }
 
   /// As KeyGroups::write(), for large requests. Errors also: invalid_argument, with the text of an error reply.

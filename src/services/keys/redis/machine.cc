@@ -5,6 +5,7 @@
 #include "services/keys/commands/channels.h"
 #include "services/keys/commands/follow.h"
 #include "services/keys/commands/key_rows.h"
+#include "services/keys/commands/replay.h"
 #include "services/keys/commands/waiters.h"
 #include "services/keys/defects.h"
 #include "services/keys/redis/pieces.h"
@@ -157,7 +158,7 @@ Stage Machine::write_stage(Stage::Room room) {
           .level = level(),
           .on_costly =
               [this] {
-                if (level() >= long_commands_feature_level) end_batch();
+                if (replay::ends_costly_entries(level())) end_batch();
               },
           .counts = &committer_.counts,
           .uses = &uses_};
@@ -200,7 +201,7 @@ Status Machine::drop_pieces(uint64_t id, uint64_t count) {
 Result<Bytes> Machine::run_logged(const Calls& calls) {
   hot_keys_.note(calls, shared_.clock.now());
   // A large reply is stored until its node has fetched it.
-  const bool has_room = level() >= cache_feature_level && !calls.wants_small_reply && !calls.lacks_disk;
+  const bool has_room = replay::allows_large_replies(level()) && !calls.wants_small_reply && !calls.lacks_disk;
   const uint64_t version = head_.version;
   Outcome outcome;
   committer_.quiet_writer = calls.quiet_writer;
@@ -245,7 +246,7 @@ Result<Bytes> Machine::take_other(const proto::Entry& entry) {
   }
   Keyspace keys(records_, head_, entry_ms());
   if (entry.has_tidy()) {
-    TRY_STATUS(keys.tidy(level() >= long_commands_feature_level));
+    TRY_STATUS(keys.tidy(replay::sweeps_expired_keys(level())));
   } else if (entry.has_drop_holder()) {
     TRY_STATUS(channels::drop_holder(keys, entry.drop_holder()));
     TRY_STATUS(cancel_timer(holder_timer(entry.drop_holder())));

@@ -28,11 +28,6 @@ struct GroupRange {
   }
 };
 
-Status check_moving_level(const Server& server) {
-  if (server.level() >= cache_feature_level) return {};
-  return refuse("this needs feature level {}: upgrade all nodes", cache_feature_level);
-}
-
 template <class T>
 Task<void> keep_result(Task<T> task, T& result) {
   result = co_await std::move(task);
@@ -93,7 +88,6 @@ Result<std::map<uint32_t, proto::Entry>> entries_of(const Server& server, proto:
 }
 
 Task<Result<json::object>> serve_follow(Server& server, Upload& upload, JsonCall& call) {
-  CO_TRY_STATUS(check_moving_level(server));
   const Calls rights = server.begin_calls(call.sender);
   if ((rights.unreadable | rights.unwritable) % (1 << databases) != 0)
     co_return refuse("NOPERM this user has no permissions to write to all databases");
@@ -118,7 +112,6 @@ Task<Result<json::object>> serve_follow(Server& server, Upload& upload, JsonCall
 }
 
 Task<Result<json::object>> serve_write(Server& server, Upload& upload, JsonCall& call) {
-  CO_TRY_STATUS(check_moving_level(server));
   Calls calls = server.begin_calls(call.sender);
   calls.database = static_cast<uint32_t>(call.number("database"));
   if (call.number("database") >= (call.flag("cluster") ? 1 : databases)) co_return refuse("there is no such database");
@@ -199,7 +192,6 @@ Result<std::vector<std::optional<uint64_t>>> cursors_in(const JsonCall& call, Gr
 }
 
 Task<Result<json::object>> serve_changes(Server& server, JsonCall& call) {
-  CO_TRY_STATUS(check_moving_level(server));
   CO_TRY_STATUS(server.check_reads_all(call.sender, call.flag("cluster")));
   const GroupRange groups = GroupRange::of(server, call);
   CO_TRY(const auto cursors, cursors_in(call, groups));

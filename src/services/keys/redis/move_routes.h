@@ -1,5 +1,5 @@
 // The routes by which the command line follows another server, and keeps one up to date. A request may be sent again,
-// to any node, unless it says otherwise. All need cache_feature_level. The server must outlive them.
+// to any node, unless it says otherwise. The server must outlive them.
 #pragma once
 
 #include "services/keys/redis/server.h"

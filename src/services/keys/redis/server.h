@@ -50,7 +50,6 @@ struct Server {
   std::string_view announced_version() const {
     return context.settings.text(redis_version_setting) == "7.4" ? "7.4.0" : redis_version;
   }
-  FeatureLevel level() const { return context.member.cluster.level(); }
   /// No other node makes this id of any number.
   uint64_t unique_id(uint64_t number) const { return context.self.value * ids_of_a_node + number; }
   static NodeId node_of(uint64_t id) { return NodeId{static_cast<uint32_t>(id / ids_of_a_node)}; }

@@ -8,16 +8,8 @@ namespace asterism::keys::local::about_server {
 
 namespace {
 
-/// Below their feature level there are no functions, so there are none to list or flush.
 Task<Status> function(Request& request) {
-  const Command& stored = *find_command("function");
-  if (const Status exists = check_level(stored, request.server.level()); !exists) {
-    if (request.option("flush")) co_return request.ok();
-    if (!request.option("list")) co_return exists;
-    request.reply.array(0);
-    co_return Status();
-  }
-  if (request.client.is_cluster) co_return co_await run_in_all_slots(request, stored);
+  if (request.client.is_cluster) co_return co_await run_in_all_slots(request, *find_command("function"));
   CO_TRY(const Bytes reply, co_await request.client.run_one(standalone_group, request.arguments, true));
   request.reply.buffer() += reply;
   co_return Status();

@@ -5,7 +5,6 @@
 #include "front/clients/client_input.h"
 #include "front/clients/pipeline.h"
 #include "front/service/secret_random.h"
-#include "services/keys/limits.h"
 #include "services/keys/zookeeper/defects.h"
 #include "services/keys/zookeeper/limits.h"
 #include "services/keys/zookeeper/login.h"
@@ -100,7 +99,6 @@ class Connection final : Rounds::Client {
   Task<Result<proto::Outcome>> attach(const Handshake& wanted) {
     const Duration timeout = std::clamp<Duration>(wanted.timeout_ms * 1ms, session_timeout_least, session_timeout_most);
     const Instant deadline = now() + timeout * 2 / 3;
-    CO_TRY_STATUS(co_await server_.context.member.wait_for_level(keys_feature_level, deadline));
     proto::Command command;
     proto::Command::Attach& order = *command.mutable_attach();
     order.set_session(wanted.session);
@@ -128,21 +126,13 @@ class Connection final : Rounds::Client {
     co_return co_await serve_writes(run_length());
   }
 
-  /// Replicas of earlier releases would refuse a long multi that the others apply.
-  Result<Request> decode_request(BytesView frame) const {
-    TRY(Request request, Request::decode(frame));
-    if (request.parts.size() > early_multi_parts_max && server_.context.member.cluster.level() < cache_feature_level)
-      return fail(ErrorCode::too_large, "a multi has more than {} operations", early_multi_parts_max);
-    return request;
-  }
-
   /// One at least. The views of the earlier ones end here.
   Task<Status> receive_requests() {
     CO_TRY(BytesView frame, co_await receive_frame(input_, request_bytes_max));
     arrived_at_ = now();
     if (frame.size() >= large_request_bytes) co_await long_turn();
     while (arrived_.size() < round_reads_max) {
-      Result<Request> request = decode_request(frame);
+      Result<Request> request = Request::decode(frame);
       // The requests before a malformed one are served first.
       if (!request) co_return arrived_.empty() ? Status(fail(request.error())) : Status();
       input_.take(frame_length_bytes + frame.size());

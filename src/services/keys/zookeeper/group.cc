@@ -1,7 +1,6 @@
 #include "services/keys/zookeeper/group.h"
 
 #include "engine/runtime/timeout.h"
-#include "services/keys/limits.h"
 #include "services/keys/zookeeper/defects.h"
 
 namespace asterism::keys::zookeeper {
@@ -84,12 +83,7 @@ class Group::Machine final : public GroupMachine {
 
 Group::Group(Member& member)
     : member_(member),
-      set_(member,
-           {.name = std::string(name),
-            .folder = "keys",
-            .groups = 1,
-            .rpc_method = group_rpc_method,
-            .level = keys_feature_level},
+      set_(member, {.name = std::string(name), .folder = "keys", .groups = 1, .rpc_method = group_rpc_method},
            [this](const GroupMachine::Context& context) { return std::make_shared<Machine>(context, *this); }),
       tasks_(member.ports.executor) {}
 

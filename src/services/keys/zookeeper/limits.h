@@ -15,8 +15,6 @@ inline constexpr size_t request_bytes_max = (1 << 20) - 1;
 inline constexpr size_t path_bytes_max = 4000;
 /// Of a znode's ACL on the wire, after the scheme `auth` was replaced.
 inline constexpr size_t acl_bytes_max = 4096;
-/// Of a multi below cache_feature_level. From that level on, only the request's size limits it.
-inline constexpr size_t early_multi_parts_max = 10'000;
 inline constexpr size_t sessions_max = 65'536;
 /// Of the paths of one session's ephemeral znodes, with `ephemeral_overhead_bytes` for each. One command deletes them.
 inline constexpr size_t ephemeral_bytes_max = 4 << 20, ephemeral_overhead_bytes = 32;
