@@ -1,13 +1,12 @@
-"""The options of the developers' chain, and the chain in a cluster that is being upgraded."""
+"""The options of the developers' chain."""
 
 import concurrent.futures
 import json
-import shutil
 
 import pytest
 
-from cluster import Cluster, command, wait_until
-from ethereum import Refused, ask, post
+from cluster import Cluster, command
+from ethereum import Refused, ask
 
 MNEMONIC = "abandon " * 11 + "about"
 
@@ -23,34 +22,6 @@ def test_a_chain_of_ones_own(tmp_path):
         with concurrent.futures.ThreadPoolExecutor(300) as pool:
             answers = pool.map(lambda i: ask(cluster, i % 3, "eth_call", {"to": own}, timeout=60), range(500))
             assert list(answers) == ["0x"] * 500
-
-
-def test_new_commands_wait_for_their_feature_level(tmp_path):
-    with Cluster(tmp_path / "data", nodes=1) as cluster:
-        cluster.end()
-        settings = cluster.data / "n1" / "node.toml"
-        newest = settings.read_text()
-        shutil.rmtree(settings.parent)  # as a cluster that an older version founds
-        settings.parent.mkdir()
-        settings.write_text("most_feature_level = 7\n" + newest)
-        cluster.begin()
-        account = ask(cluster, 0, "eth_accounts")[0]
-
-        def gas_of_payment():
-            sent = ask(cluster, 0, "eth_sendTransaction", {"from": account, "to": account})
-            return int(ask(cluster, 0, "eth_getTransactionByHash", sent)["gas"], 16)
-
-        assert gas_of_payment() == 2**24
-        with pytest.raises(Refused, match="feature level 8"):
-            ask(cluster, 0, "anvil_addBalance", account, "0x1")
-        with pytest.raises(Refused, match="feature level 13"):
-            ask(cluster, 0, "anvil_rollback")
-        cluster.end()
-        settings.write_text(newest)
-        cluster.begin()
-        wait_until(lambda: "result" in post(cluster, 0, {"id": 1, "method": "anvil_addBalance", "params": [account, 1]}),
-                   20, "the newest level")
-        assert gas_of_payment() == 21000
 
 
 def test_a_larger_contract_is_estimated_and_sent_synchronously(tmp_path):

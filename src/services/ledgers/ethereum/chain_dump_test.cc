@@ -71,7 +71,7 @@ TEST_F(ChainDumpTest, RefusesWhatIsNoStateOrTooLarge) {
   EXPECT_EQ(balance(account(0)), balance(account(1)));
 }
 
-/// Replicas of an older version would store something else.
+/// The commands of earlier releases stored no names.
 TEST_F(ChainDumpTest, NeedsNamesThatTheChainHasStored) {
   TestDeveloperChain old;
   old.keeps_names_ = false;

@@ -44,7 +44,7 @@ struct Genesis {
   void fields(auto& io) { io(chain_id, base_fee, accounts); }
 };
 
-/// What commands say of the chain's rules from rules_feature_level on. With them, blocks may share a timestamp.
+/// What commands say of the chain's rules. With them, blocks may share a timestamp.
 struct DevelopmentRules {
   uint64_t code_bytes_max = usual_code_bytes_max;
 

@@ -7,18 +7,6 @@
 
 namespace asterism::ledgers {
 
-/// The commands Submit, AddBalance and AddFilterUntil, and a command's Genesis.
-inline constexpr FeatureLevel submit_feature_level = 8;
-/// A command's DevelopmentRules and GenesisFile, and the commands from SubmitUnsigned on.
-inline constexpr FeatureLevel rules_feature_level = 13;
-/// The commands TakeWholeSnapshot and RevertWhole.
-inline constexpr FeatureLevel whole_snapshots_feature_level = 18;
-/// A command's `level`. With it, automatic mining takes all waiting transactions whose turn has come, and a filter is
-/// evicted only if filters_max are installed.
-inline constexpr FeatureLevel stamped_commands_feature_level = 18;
-/// Configure's `time` and `later_by_s` move the next block also while an interval of timestamps is set.
-inline constexpr FeatureLevel interval_jumps_feature_level = 19;
-
 /// As clients write a transaction that they do not sign: missing fields are filled in.
 struct TransactionRequest {
   Address from{};
@@ -64,7 +52,7 @@ struct SendSigned {
   Bytes transaction{};
   void fields(auto& io) { io(transaction); }
 };
-/// Submit below submit_feature_level: missing gas is the most that a transaction may have.
+/// Submit in the logs of earlier releases: missing gas is the most that a transaction may have.
 struct Send {
   TransactionRequest request{};
   void fields(auto& io) { io(request); }
@@ -114,11 +102,11 @@ struct Configure {
        gas_limit, impersonate, stop_impersonating, impersonate_all);
   }
 };
-/// TakeWholeSnapshot below whole_snapshots_feature_level: it keeps neither the head's hash nor the pool.
+/// TakeWholeSnapshot in the logs of earlier releases: it keeps neither the head's hash nor the pool.
 struct TakeSnapshot {
   void fields(auto&) {}
 };
-/// RevertWhole below whole_snapshots_feature_level: it checks no block, and brings no transaction back.
+/// RevertWhole in the logs of earlier releases: it checks no block, and brings no transaction back.
 struct Revert {
   uint64_t snapshot = 0;
   void fields(auto& io) { io(snapshot); }
@@ -234,7 +222,7 @@ struct Command {
                command::RollBack, command::SetTimestampInterval, command::Import, command::TakeWholeSnapshot,
                command::RevertWhole>
       what{};
-  /// Also stores new addresses and keys (TrieState::write). From forks_feature_level on, as Load.
+  /// Also stores new addresses and keys (TrieState::write). False only in the logs of earlier releases.
   bool keeps_names = false;
   /// Used if the command begins the chain.
   std::optional<Genesis> genesis{};
@@ -242,7 +230,7 @@ struct Command {
   std::optional<DevelopmentRules> rules{};
   /// Used with `genesis`, in the place of the funded accounts and the usual first block.
   std::optional<GenesisFile> genesis_file{};
-  /// The cluster's, from stamped_commands_feature_level on.
+  /// The cluster's when the command was proposed; see replay.h.
   std::optional<FeatureLevel> level{};
 
   void fields(auto& io) {

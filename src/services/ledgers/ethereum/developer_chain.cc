@@ -7,6 +7,7 @@
 #include "services/ledgers/ethereum/fill.h"
 #include "services/ledgers/ethereum/filters.h"
 #include "services/ledgers/ethereum/imported_blocks.h"
+#include "services/ledgers/ethereum/replay.h"
 
 namespace asterism::ledgers {
 namespace {
@@ -35,8 +36,7 @@ Result<Attempt> DeveloperChain::apply(BytesView bytes) {
   TRY(const Command command, decode_record<Command>(bytes));
   now_ms_ = command.now_ms;
   keeps_names_ = command.keeps_names;
-  is_stamped_ = command.level.has_value();
-  jumps_in_intervals_ = command.level.value_or(0) >= interval_jumps_feature_level;
+  level_ = command.level;
   genesis_ = command.genesis;
   genesis_file_ = command.genesis_file;
   if (reader_.empty()) {
@@ -175,14 +175,6 @@ Result<Bytes> DeveloperChain::run(const command::SendSigned& send) {
   return take(transaction, *sender);
 }
 
-Result<Bytes> DeveloperChain::run(const command::Send& send) {
-  const Address& from = send.request.from;
-  const Hash* key = find_key(from);
-  TRY_STATUS(check_sender(from, key));
-  const uint64_t nonce = reader_.next_nonce(from, state_.account(from).value_or(Account{}).nonce);
-  return sign_and_take(fill(send.request, nonce, next_header(reader_, now_s()), settings_.chain_id()), from, key);
-}
-
 Result<Bytes> DeveloperChain::run(const command::Submit& submit) {
   TRY_STATUS(check_sender(submit.request.from, submit.key ? &*submit.key : nullptr));
   return complete_and_take(submit);
@@ -230,7 +222,7 @@ Result<Bytes> DeveloperChain::take(const Transaction& transaction, const Address
   }
   add_taken(hash, settings_, changes_);
   commit();
-  if (is_stamped_)
+  if (replay::mines_all_ready(level_))
     mine_ready();
   else if (now && settings_.waiting > 0)
     mine_waiting(false, next_header(reader_, now_s()));
@@ -417,13 +409,13 @@ Result<Bytes> DeveloperChain::run(const command::Configure& to) {
   set(position.gas_limit, to.gas_limit);
   if (to.time) position.clock_offset_s = static_cast<int64_t>(*to.time - now_s());
   position.clock_offset_s += to.later_by_s.value_or(0);
-  if (jumps_in_intervals_ && settings_.timestamp_interval_s) TRY_STATUS(jump_in_interval(to));
+  if (replay::jumps_in_intervals(level_) && settings_.timestamp_interval_s) TRY_STATUS(jump_in_interval(to));
   if (to.stop_impersonating) std::erase(settings_.impersonated, *to.stop_impersonating);
   if (to.impersonate && std::ranges::find(settings_.impersonated, *to.impersonate) == settings_.impersonated.end()) {
     if (settings_.impersonated.size() >= impersonated_max) return refuse("too many accounts are impersonated");
     settings_.impersonated.push_back(*to.impersonate);
   }
-  if (is_stamped_ && to.mines_at_once) {
+  if (replay::mines_all_ready(level_) && to.mines_at_once) {
     commit();
     mine_ready();
   }
@@ -560,7 +552,7 @@ void DeveloperChain::forget(char kind, uint64_t from, uint64_t to) {
 // Filters.
 
 Result<Bytes> DeveloperChain::run(const command::AddFilter& add) {
-  if (is_stamped_)
+  if (replay::evicts_only_when_full(level_))
     make_room_for_filter(reader_, changes_);
   else if (settings_.next_filter > filters_max)
     change(key::of(key::filter, settings_.next_filter - filters_max), std::nullopt);

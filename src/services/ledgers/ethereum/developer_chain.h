@@ -35,14 +35,12 @@ class DeveloperChain {
  private:
   Result<Bytes> run(const command::Begin& begin);
   Result<Bytes> run(const command::SendSigned& send);
-  Result<Bytes> run(const command::Send& send);
   Result<Bytes> run(const command::Submit& submit);
   Result<Bytes> run(const command::AddBalance& add);
   Result<Bytes> run(const command::AddFilterUntil& until) { return run(until.add); }
   Result<Bytes> run(const command::Mine& mine);
   Result<Bytes> run(const command::SetAccount& change);
   Result<Bytes> run(const command::Configure& change);
-  Result<Bytes> run(const command::TakeSnapshot&) { return take_snapshot(std::nullopt); }
   Result<Bytes> run(const command::Revert& revert);
   Result<Bytes> run(const command::Reset& reset);
   Result<Bytes> run(const command::Drop& drop);
@@ -59,6 +57,9 @@ class DeveloperChain {
   Status jump_in_interval(const command::Configure& to);
   Result<Bytes> run(const command::TakeWholeSnapshot& take);
   Result<Bytes> run(const command::RevertWhole& revert);
+  // replay.cc
+  Result<Bytes> run(const command::Send& send);
+  Result<Bytes> run(const command::TakeSnapshot& take);
 
   void begin(const std::optional<command::Fork>& fork);
   MinedBlock begin_with_file(GenesisFile file);
@@ -99,8 +100,7 @@ class DeveloperChain {
   std::vector<std::string> printed_;
   uint64_t now_ms_ = 0;                      // of the command
   bool keeps_names_ = false;                 // as it says
-  bool is_stamped_ = false;                  // whether it has a level
-  bool jumps_in_intervals_ = false;          // whether that is interval_jumps_feature_level or more
+  std::optional<FeatureLevel> level_;        // likewise
   std::optional<Genesis> genesis_;           // likewise
   std::optional<GenesisFile> genesis_file_;  // likewise
 };

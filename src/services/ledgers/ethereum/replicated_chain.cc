@@ -11,8 +11,7 @@ namespace asterism::ledgers {
 namespace {
 
 constexpr Duration answer_limit = 30s, news_patience = 2s;
-constexpr Duration interval_least = 10ms;
-constexpr Duration rising_level_patience = 3s, poll_pause = 10ms;
+constexpr Duration interval_least = 10ms, poll_pause = 10ms;
 constexpr Duration pay_again_after = 200ms;  // where that defect is planted
 constexpr const char* news_method = "asterism_news";
 constexpr const char* untouched_method = "asterism_untouched";
@@ -160,8 +159,7 @@ Task<Result<Bytes>> ReplicatedChain::replicate(CommandKind what) {
 
 Task<Result<Bytes>> ReplicatedChain::propose_once(const CommandKind& what, Instant deadline) {
   CO_TRY_STATUS(co_await group_.create(deadline));
-  co_await wait_for_rising_level();
-  CO_TRY(Command chosen, command_at_level(what));
+  Command chosen = command_for(what);
   const Bytes command = encode_record(chosen);
   while (context_.defects.has(defect::pay_again) && context_.executor.now() + pay_again_after < deadline) {
     auto outcome = co_await group_.propose(command, context_.executor.now() + pay_again_after);
@@ -170,44 +168,15 @@ Task<Result<Bytes>> ReplicatedChain::propose_once(const CommandKind& what, Insta
   co_return co_await group_.propose(command, deadline);
 }
 
-/// A new cluster is on its way to the newest level while its first clients come. What their commands store must not
-/// depend on that.
-Task<void> ReplicatedChain::wait_for_rising_level() {
-  const Member& member = context_.member;
-  const auto is_older = [&](const auto& node) {
-    return member.liveness.level_of(node.first).value_or(newest_feature_level) <= member.cluster.level();
-  };
-  if (!level_rises_until_) level_rises_until_ = context_.executor.now() + rising_level_patience;
-  while (context_.executor.now() < *level_rises_until_ && std::ranges::none_of(member.cluster.nodes(), is_older))
-    co_await sleep_for(poll_pause);
-}
-
-/// In a form that all replicas understand. Errors: unsupported.
-Result<Command> ReplicatedChain::command_at_level(CommandKind what) const {
-  const ClusterState& cluster = context_.member.cluster;
-  Command made{.now_ms = now_ms(), .what = std::move(what), .keeps_names = cluster.level() >= forks_feature_level};
+Command ReplicatedChain::command_for(CommandKind what) const {
+  Command made{.now_ms = now_ms(),
+               .what = std::move(what),
+               .keeps_names = true,
+               .rules = rules_,
+               .level = context_.member.cluster.level()};
   if (std::holds_alternative<command::Begin>(made.what) || std::holds_alternative<command::Reset>(made.what))
     made.genesis = genesis_;
-  if (std::holds_alternative<command::Load>(made.what)) TRY_STATUS(cluster.check_active(forks_feature_level));
-  if (cluster.level() < whole_snapshots_feature_level) {
-    if (std::holds_alternative<command::TakeWholeSnapshot>(made.what)) made.what = command::TakeSnapshot{};
-    if (const auto* revert = std::get_if<command::RevertWhole>(&made.what))
-      made.what = command::Revert{revert->snapshot};
-  }
   if (made.genesis && genesis_json_) made.genesis_file = genesis_json_->file;
-  if (made.genesis_file || made.what.index() >= CommandKind(command::SubmitUnsigned{}).index())
-    TRY_STATUS(cluster.check_active(rules_feature_level));
-  if (cluster.level() >= rules_feature_level) made.rules = rules_;
-  if (cluster.level() >= stamped_commands_feature_level) made.level = cluster.level();
-  if (cluster.level() >= submit_feature_level) return made;
-  const auto* submit = std::get_if<command::Submit>(&made.what);
-  if (submit != nullptr && submit->request.authorizations.empty()) {
-    made.what = command::Send{submit->request};
-  } else if (const auto* until = std::get_if<command::AddFilterUntil>(&made.what)) {
-    made.what = command::AddFilter(until->add);
-  } else if (made.genesis || submit != nullptr || std::holds_alternative<command::AddBalance>(made.what)) {
-    TRY_STATUS(cluster.check_active(submit_feature_level));
-  }
   return made;
 }
 
@@ -259,7 +228,6 @@ Task<Result<ReplicatedChain::News>> ReplicatedChain::news_since(News known) {
 Task<Status> ReplicatedChain::learn(Unknown unknown, Instant deadline) {
   if (!source_) co_return fail(no_source());
   if (!unknown.fork) {
-    CO_TRY_STATUS(co_await context_.member.wait_for_level(forks_feature_level, deadline));
     CO_TRY(command::Fork fork,
            in_time(co_await with_deadline(deadline, source_->fork(source_->block(), addresses_of(accounts())))));
     CO_TRY(std::ignore, co_await propose_once(command::Begin{std::move(fork)}, deadline));
@@ -291,7 +259,6 @@ Task<Result<std::optional<command::Fork>>> ReplicatedChain::fork_for(RpcCall& re
     co_return fail(ErrorCode::invalid_argument,
                    "the chain begins only from the URL that it was started with: leave out jsonRpcUrl, or restart with "
                    "asterism up --fork-url URL");
-  CO_TRY_STATUS(context_.member.cluster.check_active(forks_feature_level));
   CO_TRY(command::Fork fork, co_await source_->fork(wanted->block, addresses_of(accounts())));
   co_return std::optional(std::move(fork));
 }
@@ -309,8 +276,7 @@ Task<Result<Bytes>> ReplicatedChain::answer_as_leader(Bytes bytes) {
   if (source_ && replica->chain().untouched()) co_return encode_attempt(Unknown{});
   const ChainReader& reader = replica->chain().reader();
   // Calls and estimates read the stored rules, which any command updates.
-  const bool has_other_rules = context_.member.cluster.level() >= rules_feature_level &&
-                               reader.settings().rules.value_or(DevelopmentRules{}) != rules_;
+  const bool has_other_rules = reader.settings().rules.value_or(DevelopmentRules{}) != rules_;
   const auto began_otherwise = [&] {
     return genesis_ != reader.settings().genesis || genesis_file_hash_ != reader.settings().genesis_file;
   };

@@ -43,8 +43,7 @@ class ReplicatedChain final : public ServedChain {
   Task<Status> prepare(std::vector<CommandKind>& commands, RpcCall& call) override;
   Task<Result<Bytes>> replicate(CommandKind what);
   Task<Result<Bytes>> propose_once(const CommandKind& what, Instant deadline);
-  Task<void> wait_for_rising_level();
-  Result<Command> command_at_level(CommandKind what) const;
+  Command command_for(CommandKind what) const;
 
   // Where another chain is the beginning.
   Task<Status> learn(Unknown unknown, Instant deadline);
@@ -64,7 +63,6 @@ class ReplicatedChain final : public ServedChain {
   const std::optional<Hash> genesis_file_hash_;
   const std::optional<Genesis> genesis_;
   const DevelopmentRules rules_;
-  std::optional<Instant> level_rises_until_;
   std::unique_ptr<SourceChain> source_;  // null: the chain begins with nothing
   bool begun_ = false;                   // or there is neither a source nor a genesis
   bool warned_ = false;                  // that the chain did not begin as the settings say

@@ -21,8 +21,8 @@ Task<Result<std::vector<NodeData::Lack>>> ChainHeights::lacks() {
 
   uint64_t highest = 0;
   for (const Result<Bytes>& answer : co_await context_.member.rpc.call_all(peers, chain_.method, {}, height_limit)) {
-    if (!answer && answer.error().code != ErrorCode::unsupported) co_return fail(answer.error());
-    if (answer) highest = std::max(highest, ByteReader(*answer).varint());
+    if (!answer) co_return fail(answer.error());
+    highest = std::max(highest, ByteReader(*answer).varint());
   }
   if (highest == 0) co_return found;  // no peer has a chain to share
   wanted_height_ = std::min(wanted_height_, highest);

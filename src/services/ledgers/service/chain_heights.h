@@ -7,7 +7,7 @@
 namespace asterism::ledgers {
 
 namespace method {
-/// These answer the height of the node's chain (varint). Earlier versions do not know them.
+/// These answer the height of the node's chain (varint).
 inline constexpr RpcMethod bitcoin_height = 1300, ethereum_height = 1301;
 }  // namespace method
 
