@@ -10,9 +10,6 @@ static constexpr Duration round_every = 200ms, exchange_limit = 2s, rest_time = 
 /// The attempts of a node that is up and has not answered for so long are started elsewhere.
 static constexpr Duration silence_limit = 10s;
 
-/// The table keeps the ids of recorded attempts: the field `keeps_ids` of a change.
-constexpr FeatureLevel attempt_ids_feature_level = 9;
-
 Coordinator::Coordinator(ServiceContext& context, JobGroup& group)
     : context_(context), group_(group), tasks_(context.executor) {
   context.member.rpc.handle(method::attempt_ended, [this](RpcRequest request) {
@@ -94,7 +91,7 @@ Task<Status> Coordinator::record_ends() {
       if (attempt.outcome() != proto::Attempt::RUNNING && !is_recorded(attempt))
         *changes[attempt.job()].add_attempts() = attempt;
   for (auto& [job, change] : changes) {
-    change.set_keeps_ids(context_.member.cluster.level() >= attempt_ids_feature_level);
+    change.set_keeps_ids(true);
     const auto recorded = co_await group_.change(proto::Change::RECORD, job, change);
     if (!recorded && recorded.error().code != ErrorCode::not_found) co_return fail(recorded.error());
     for (const proto::Attempt& attempt : change.attempts()) {

@@ -48,10 +48,6 @@ InputPlan::InputPlan(ServiceContext& context, std::string user, const Spec& spec
       columns_(spec.inputs.size()),
       topic_ids_(spec.inputs.size()) {}
 
-bool InputPlan::has_new_nodes() const { return context_.member.cluster.level() >= schedules_feature_level; }
-
-bool InputPlan::takes_fingerprints() const { return context_.member.cluster.level() >= fingerprints_feature_level; }
-
 Task<Status> InputPlan::find(MayLack may_lack) {
   may_lack_ = may_lack;
   for (input_ = 0; input_ < spec_.inputs.size(); ++input_) {
@@ -158,7 +154,7 @@ Task<Status> InputPlan::find_table(const Place& place) {
   for (const TableAccess::Column& column : first.columns) columns_[input_].push_back(column.name);
   CO_TRY(const std::string key, co_await partition_key(place));
   uint64_t tasks = 1;
-  if (!key.empty() && has_new_nodes()) {
+  if (!key.empty()) {
     CO_TRY(tasks, co_await table_tasks(place, key));
   }
   const uint64_t width = UINT64_MAX / tasks;
@@ -220,7 +216,7 @@ uint64_t InputPlan::bytes() const {
 /// Of the record before that offset of a whole partition. 0 if retention or compaction has removed the record, or if
 /// the offset before is a transaction's marker. It is stored, so this hash must stay.
 Task<Result<uint64_t>> InputPlan::digest_before(const proto::Piece& whole, uint64_t offset) {
-  if (offset <= whole.offset() || !takes_fingerprints()) co_return 0;
+  if (offset <= whole.offset()) co_return 0;
   const std::string& topic = spec_.inputs[whole.input()].name;
   CO_TRY(const auto read, co_await context_.neighbours.topics->read(user_, topic, whole.partition(), offset - 1));
   if (read.records.empty() || read.records.front().offset != offset - 1) co_return 0;
@@ -242,7 +238,7 @@ Task<Status> InputPlan::keep_new_records(proto::Piece& whole, const proto::Posit
   if (read != nullptr && read->topic_id() != partition.topic_id()) {
     CO_TRY(const uint64_t found, co_await digest_before(whole, read->offset() <= end ? read->offset() : 0));
     const bool is_restored = found != 0 && found == read->last_digest();
-    if (!is_restored && read->offset() > 0 && takes_fingerprints())
+    if (!is_restored && read->offset() > 0)
       add_notice(after, fmt::format("partition {} of {} was created again. What was read stays counted, and it was "
                                     "read from its start",
                                     whole.partition(), spec_.inputs[whole.input()].text()));
@@ -259,7 +255,7 @@ Task<Status> InputPlan::keep_new_records(proto::Piece& whole, const proto::Posit
     CO_TRY(const uint64_t found, co_await digest_before(whole, read->offset()));
     has_lost_records = found != 0 && found != read->last_digest();
   }
-  if (has_lost_records && takes_fingerprints())
+  if (has_lost_records)
     add_notice(after, fmt::format("partition {} of {} has lost records that were read, before offset {}. They stay "
                                   "counted, and it was read from its start",
                                   whole.partition(), spec_.inputs[whole.input()].text(), read->offset()));
@@ -306,7 +302,7 @@ Task<Result<proto::Position>> InputPlan::keep_new(const proto::Position& before)
 }
 
 Task<Status> InputPlan::read_headers(proto::Files& into) {
-  if (!spec_.reads_records() || spec_.json || !has_new_nodes()) co_return Status();
+  if (!spec_.reads_records() || spec_.json) co_return Status();
   for (uint32_t input = 0; input < spec_.inputs.size(); ++input) {
     ColumnNames names = columns_[input];
     // Only a join's inputs have columns of their own.
@@ -396,7 +392,7 @@ Task<Status> InputPlan::divide(proto::Submission& submission) {
 
 /// Programs derive ids from the number of their task, so the mappers of one task must not share it.
 void InputPlan::number_mappers(proto::Submission& submission) const {
-  if (spec_.mapper.empty() || spec_.combine_files || !has_new_nodes()) return;
+  if (spec_.mapper.empty() || spec_.combine_files) return;
   uint32_t mappers = 0;
   for (proto::Split& split : *submission.mutable_splits()) {
     split.set_first_mapper(mappers);

@@ -55,8 +55,6 @@ class InputPlan {
   Task<Status> keep_new_records(proto::Piece& whole, const proto::Position::Partition* read, proto::Position& after);
   proto::Piece& add_whole(uint64_t offset, uint64_t size);
 
-  bool has_new_nodes() const;
-  bool takes_fingerprints() const;
   uint64_t unit_bytes(const proto::Piece& piece) const;
   uint64_t split_bytes() const;
   Task<Result<bool>> is_divisible(const proto::Piece& whole);

@@ -41,7 +41,7 @@ JobGroup::JobGroup(ServiceContext& context, Answer answer, std::function<void()>
       answer_(std::move(answer)),
       changed_(std::move(changed)),
       group_(
-          context.member, {.section = "jobs", .scope = "jobs/", .folder = "jobs", .level = jobs_feature_level},
+          context.member, {.section = "jobs", .scope = "jobs/", .folder = "jobs"},
           [this](StateStore& store, ShardId id) {
             return std::make_shared<Machine>(store, id, context_.defects, changed_);
           },
@@ -107,7 +107,7 @@ Task<Result<std::vector<proto::Job>>> JobGroup::jobs() {
 }
 
 Task<Result<std::vector<proto::Schedule>>> JobGroup::schedules() {
-  if (!exists() || context_.member.cluster.level() < schedules_feature_level) co_return std::vector<proto::Schedule>();
+  if (!exists()) co_return std::vector<proto::Schedule>();
   CO_TRY(const Bytes answer, co_await ask(Question::schedules));
   co_return parse_list<proto::Schedule>(answer);
 }

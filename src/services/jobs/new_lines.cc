@@ -37,11 +37,7 @@ void add_notice(proto::Position& position, std::string notice) {
 
 NewLines::NewLines(ServiceContext& context, std::string user, const Spec& spec, const proto::Position& before,
                    const std::set<uint64_t>& listed, proto::Position& after)
-    : context_(context),
-      user_(std::move(user)),
-      spec_(spec),
-      takes_fingerprints_(context.member.cluster.level() >= fingerprints_feature_level),
-      after_(after) {
+    : context_(context), user_(std::move(user)), spec_(spec), after_(after) {
   after.set_cut_lines(before.cut_lines());
   after.set_changed_files(before.changed_files());
   *after.mutable_notices() = before.notices();
@@ -61,12 +57,10 @@ Task<Result<proto::Piece>> NewLines::find_in(proto::Piece whole, uint64_t versio
   File& file = *after_.add_files() = before;
   file.set_id(whole_.file_id());
   file.set_absent(false);
-  if (takes_fingerprints_) {
-    file.set_version(version);
-    file.set_path_hash(hash_of_path(whole_.path()));
-  }
+  file.set_version(version);
+  file.set_path_hash(hash_of_path(whole_.path()));
   proto::Piece piece;
-  const bool lacks_fingerprint = takes_fingerprints_ && before.fingerprint() == 0;
+  const bool lacks_fingerprint = before.fingerprint() == 0;
   if (size == before.read_bytes() && file.version() == before.version() && !lacks_fingerprint) co_return piece;
 
   CO_TRY_STATUS(co_await open());
@@ -83,7 +77,6 @@ Task<Result<proto::Piece>> NewLines::find_in(proto::Piece whole, uint64_t versio
   }
   file.set_read_bytes(end.offset);
   file.set_seen_bytes(end.offset < size ? size : 0);
-  if (!takes_fingerprints_) co_return piece;
   if (piece.size() > 0 || end.offset != before.read_bytes()) file.set_last_start(end.last_start);
   CO_TRY(const uint64_t of_all, co_await fingerprint({0, end.offset}));
   CO_TRY(const uint64_t before_last, co_await fingerprint({0, file.last_start()}));
@@ -248,7 +241,7 @@ Task<Result<NewLines::End>> NewLines::find_end(uint64_t from, bool has_paused) {
   // The job reports or skips a record that is too long.
   if (ends.open_bytes() > line_bytes_max) co_return co_await end_of_lines(from, has_paused);
   const bool is_within_field = has_paused && ends.is_within_field();
-  if (is_within_field && takes_fingerprints_ && after_.open_records_size() < file_notices_max)
+  if (is_within_field && after_.open_records_size() < file_notices_max)
     after_.add_open_records(
         about_file(whole_.path(), fmt::format("the record at byte {} waits for its closing quote", ends.last())));
   if (spec_.header && from == 0 && !ends.has_record()) co_return End{};
@@ -324,8 +317,6 @@ Task<Result<proto::Piece>> NewLines::piece_of(Range range) {
 }
 
 void NewLines::notice(std::string_view path, std::string_view words) {
-  // Older replicas would not show it.
-  if (!takes_fingerprints_) return;
   after_.set_changed_files(after_.changed_files() + 1);
   add_notice(after_, about_file(path, words));
 }

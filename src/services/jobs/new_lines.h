@@ -68,7 +68,6 @@ class NewLines {
   ServiceContext& context_;
   const std::string user_;
   const Spec& spec_;
-  const bool takes_fingerprints_;
   proto::Position& after_;
   std::map<uint64_t, const File*> known_;          // by id
   std::map<uint64_t, const File*> gone_;           // those of them that are neither listed nor found in another file

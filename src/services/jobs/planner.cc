@@ -40,10 +40,9 @@ class Planner {
   Task<Result<proto::Submission>> plan_all(const proto::Schedule& schedule, const std::vector<proto::Job>& earlier) {
     CO_TRY(proto::Submission planned,
            co_await plan(earlier, schedule.step() > 0 ? MayLack::anything : MayLack::nothing));
-    // Older replicas would not show notices.
-    if (!planned.has_job() || context_.member.cluster.level() < fingerprints_feature_level) co_return planned;
+    if (!planned.has_job()) co_return planned;
     for (const std::string& notice : input_.cut_topics()) add_notice(*planned.mutable_position(), notice);
-    if (spec_.output.kind == Place::Kind::table && context_.member.cluster.level() >= stale_rows_feature_level)
+    if (spec_.output.kind == Place::Kind::table)
       planned.mutable_job()->mutable_run()->set_rows_folder(
           fmt::format("{}/rows-{}", schedule.folder(), schedule.step()));
     co_return planned;
@@ -110,12 +109,7 @@ class Planner {
     co_return submission_;
   }
 
-  bool has_new_nodes() const { return context_.member.cluster.level() >= schedules_feature_level; }
-
   Status check_options() const {
-    if (!spec_.new_option.empty() && !has_new_nodes())
-      return fail(ErrorCode::unsupported, "{} needs feature level {}: upgrade all nodes", spec_.new_option,
-                  schedules_feature_level);
     if (request_.files.size() != spec_.files.size())
       return fail(ErrorCode::invalid_argument, "the request lacks the content of the job's files");
     for (const ShippedFile& file : spec_.files)
@@ -162,7 +156,7 @@ class Planner {
     job.set_staging(fmt::format("{}/_temporary-job-{:08x}-",
                                 output[0] == '/' ? output.substr(0, output.rfind('/')) : "",
                                 static_cast<uint32_t>(context_.random.next())));
-    job.set_cluster_stages(spec_.output.kind != Place::Kind::files && has_new_nodes());
+    job.set_cluster_stages(spec_.output.kind != Place::Kind::files);
     const uint64_t parts = spec_.builtin == Builtin::sort ? 1 + input_.bytes() / sorted_part_bytes : 1;
     job.set_reduces(spec_.reduces.value_or(static_cast<uint32_t>(std::min<uint64_t>(parts, reduces_max))));
     job.set_map_attempts(static_cast<uint32_t>(spec_.map.attempts));

@@ -58,9 +58,7 @@ Result<boost::json::object> JobFiles::request_for(std::vector<std::string> argum
     arguments.insert(arguments.end(), {"-uploaded", file.name + *stored});
   }
   boost::json::array files;
-  // Nodes of earlier versions need "executable".
-  for (const Bytes& content : contents)
-    files.push_back(boost::json::object{{"content", to_base64(content)}, {"executable", true}});
+  for (const Bytes& content : contents) files.push_back(boost::json::object{{"content", to_base64(content)}});
   return boost::json::object{{"arguments", boost::json::array(arguments.begin(), arguments.end())},
                              {"files", std::move(files)}};
 }

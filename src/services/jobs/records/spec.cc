@@ -269,10 +269,7 @@ class SpecParser {
     words = words.subspan(1);
     if (first.ends_with(".jar")) {
       if (first.substr(first.rfind('/') + 1).contains("streaming")) return {};
-      if (std::ranges::count(words, "-mapper") > 0) {
-        spec_.new_option = "a jar without \"streaming\" in its name";
-        return {};
-      }
+      if (std::ranges::count(words, "-mapper") > 0) return {};
       return fail(ErrorCode::unsupported,
                   "Java MapReduce jars do not run here: use -mapper and -reducer as in Hadoop Streaming, or a built-in "
                   "job such as wordcount");
@@ -509,25 +506,19 @@ class SpecParser {
     } else if (name == "mapreduce.map.speculative" || name == "mapreduce.reduce.speculative") {
       return read_flag(name, value, (name.contains(".map.") ? spec_.map : spec_.reduce).backups);
     } else {
-      return take_new_property(name, value);
+      return take_other_property(name, value);
     }
     return {};
   }
 
-  /// The properties of schedules_feature_level, and those that are not known.
-  Status take_new_property(Text name, Text value) {
+  /// Ignores an unknown property, unless it is one of Hadoop's.
+  Status take_other_property(Text name, Text value) {
     const std::pair<Text, bool&> flags[] = {{"stream.non.zero.exit.is.failure", spec_.exit_code_fails},
                                             {"mapreduce.output.fileoutputformat.compress", spec_.compress},
                                             {"asterism.input.binary", spec_.binary_input}};
-    for (const auto& [known, flag] : flags) {
-      if (name != known) continue;
-      spec_.new_option = name;
-      return read_flag(name, value, flag);
-    }
-    if (name == "mapreduce.output.fileoutputformat.compress.codec") {
-      spec_.new_option = name;
-      return take_class(name, value);
-    }
+    for (const auto& [known, flag] : flags)
+      if (name == known) return read_flag(name, value, flag);
+    if (name == "mapreduce.output.fileoutputformat.compress.codec") return take_class(name, value);
     for (const Text own : hadoop_prefixes)
       if (name.starts_with(own))
         return fail(ErrorCode::unsupported, "the property {} is not supported: see docs/services/jobs/streaming.md",
@@ -575,7 +566,6 @@ class SpecParser {
     used.insert(used.end(), spec_.right_keys.begin(), spec_.right_keys.end());
     if (spec_.has_values()) used.push_back(spec_.value);
     const auto named = static_cast<size_t>(std::ranges::count(used, 0, &Column::number));
-    if (named > 0 || spec_.keys.size() > (spec_.builtin == Builtin::sort ? 0 : 1)) spec_.new_option = "-key";
     const bool has_columns = std::ranges::any_of(
         spec_.inputs, [](const Place& input) { return input.kind != Place::Kind::files && input.columns.size() > 1; });
     if (has_columns && (spec_.json || spec_.is_csv()))
@@ -588,18 +578,6 @@ class SpecParser {
       return wrong_option("-format json needs the names of members in -key{}", spec_.has_values() ? " and -value" : "");
     if (spec_.header || spec_.is_csv()) return wrong_option("-format json takes neither -header nor -separator");
     return {};
-  }
-
-  void find_new_option() {
-    for (const Text option :
-         {"-every", "-force", "-left", "-right-key", "-skip-bad-lines", "-skip-bad-rows", "-escape", "-format"})
-      if (given_.contains(option)) spec_.new_option = option;
-    if (spec_.has_values() && spec_.builtin != Builtin::sum) spec_.new_option = name_of(spec_.builtin);
-    if (!spec_.ignored.empty()) spec_.new_option = spec_.ignored[0];
-    for (const ShippedFile& file : spec_.files)
-      if (!file.stored.empty() || given_.contains("-cacheFile")) spec_.new_option = file.path;
-    for (const Place& input : spec_.inputs)
-      if (input.kind == Place::Kind::topic && !input.columns.empty()) spec_.new_option = "a topic's columns";
   }
 
   /// As in Hadoop, whatever their order: NONE overrides -numReduceTasks, which overrides the property.
@@ -624,7 +602,6 @@ class SpecParser {
       return wrong_option("-skip-bad-rows needs a table as output");
     complete_reduces();
     TRY_STATUS(check_builtin_options());
-    find_new_option();
     // Hadoop ignores these options without their class, which is a mistake that is hard to find.
     if (!spec_.order_fields.empty() && !spec_.compare_by_fields)
       return wrong_option(

@@ -95,8 +95,6 @@ struct Spec {
 
   /// Options that cannot change the result.
   std::vector<std::string> ignored;
-  /// An option that nodes below schedules_feature_level do not know; empty if there is none.
-  std::string new_option;
 
   bool is_csv() const { return dialect.delimiter != '\t'; }
   /// Whether the job computes a decimal number from the values of each key.

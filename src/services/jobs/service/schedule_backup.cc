@@ -5,7 +5,6 @@
 namespace asterism::jobs {
 namespace {
 
-constexpr FeatureLevel restored_schedules_feature_level = 18;
 constexpr Duration forget_limit = 60s, forget_pause = 200ms;
 /// Restored totals count as those of jobs from this number on, which no job of the cluster reaches.
 constexpr uint64_t first_restored_job = uint64_t{1} << 62;
@@ -92,7 +91,6 @@ Task<Status> ScheduleBackup::restore(RestoreOrder order, BackupReader& in) {
 }
 
 Task<Status> ScheduleBackup::restore_schedule(proto::Change saved, bool replace, BackupReader& in) {
-  CO_TRY_STATUS(co_await context_.member.wait_for_level(restored_schedules_feature_level));
   proto::Schedule& schedule = *saved.mutable_schedule();
   CO_TRY_STATUS(co_await remove_rivals(schedule, replace));
   for (uint64_t job = first_restored_job; proto::Schedule::Step & step : *schedule.mutable_steps()) {
