@@ -3,7 +3,6 @@
 
 #include <functional>
 
-#include "engine/cluster/feature_level.h"
 #include "engine/runtime/task.h"
 #include "services/databases/state/store.h"
 
@@ -16,7 +15,6 @@ using TakeCommand = std::function<Task<Status>(Command)>;
 /// With the settings, the newest base backup of `source`, and the WAL behind it. The first command is `configure`.
 Task<Status> copy_instance(Instance source, AskSource ask, TakeCommand take);
 
-inline constexpr FeatureLevel saved_history_feature_level = 19;
 /// The same with all base backups, and all WAL with its times. The source must not change meanwhile.
 Task<Status> copy_history(Instance source, AskSource ask, TakeCommand take);
 

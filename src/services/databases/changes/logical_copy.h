@@ -5,13 +5,10 @@
 #include <deque>
 #include <functional>
 
-#include "engine/cluster/feature_level.h"
 #include "engine/runtime/task.h"
 #include "services/databases/changes/logical_sql.h"
 
 namespace asterism::databases {
-
-inline constexpr FeatureLevel logical_copy_feature_level = 19;
 
 /// Runs statements of which at most one gives a value, and yields that.
 using RunSql = std::function<Task<Result<Bytes>>(std::string)>;

@@ -48,10 +48,7 @@ Result<Replication> replication_of(const wire::Greeting& greeting) {
 }
 
 /// The server itself checks the role's right to replicate.
-Status check_replication(const ServiceContext& context, const wire::Greeting& greeting) {
-  if (context.member.cluster.level() < slots_feature_level)
-    return fail(ErrorCode::unsupported, "replication connections need feature level {}: see docs/operate/upgrade.md",
-                slots_feature_level);
+Status check_replication(const wire::Greeting& greeting) {
   if (setting_in(greeting, "application_name") == synchronous_name)
     return fail(ErrorCode::invalid_argument, "the application_name {} is the cluster's own", synchronous_name);
   return {};
@@ -178,7 +175,7 @@ Task<void> Gateway::serve(std::unique_ptr<Stream> accepted, bool is_for_replicas
     client->first = greeting->input->rest();
   }
   Status served = client ? Status() : fail(client.error());
-  if (served && client->login.replicates()) served = check_replication(context_, *greeting);
+  if (served && client->login.replicates()) served = check_replication(*greeting);
   if (served) served = co_await relay(*client, is_for_replicas);
   if (served) co_return;
   context_.traffic.count(std::nullopt, true);

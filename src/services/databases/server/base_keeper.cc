@@ -158,7 +158,7 @@ Task<Result<uint64_t>> BaseKeeper::store_pieces(Program& packer) {
   co_return pieces;
 }
 
-/// Of each other replica. A node that is down, runs no standby or has an earlier release gives an empty one.
+/// Of each other replica. A node that is down or runs no standby gives an empty one.
 Task<std::map<NodeId, Testimony>> BaseKeeper::ask_witnesses(const proto::BaseCheck& check) {
   Member& member = server_.context.member;
   std::vector<NodeId> nodes = server_.group.replicas();

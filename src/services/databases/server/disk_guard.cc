@@ -5,8 +5,6 @@
 
 namespace asterism::databases {
 
-/// The command `drop_base`.
-static constexpr FeatureLevel dropped_history_feature_level = 19;
 static constexpr Duration cancel_limit = 1s, freeing_pause = 2s, shrinking_look_pause = 5s, reader_wait_max = 5s;
 /// Until all nodes have compacted what was dropped, and have been asked again.
 static constexpr Duration reclaim_time = 6s;
@@ -59,7 +57,7 @@ Task<Status> DiskGuard::watch_other_disks() {
     std::erase_if(nodes, [&](NodeId node) { return node == server_.context.self || !member.liveness.up(node); });
     const std::vector<DiskSpace> answered = co_await ask_disks(member, nodes, server_.group.number);
     std::erase_if(others_, [&](const auto& each) { return std::ranges::count(nodes, each.first) == 0; });
-    // A node that has never answered, as one of an earlier release, counts as having room.
+    // A node that has never answered counts as having room.
     for (const NodeId node : nodes) others_.try_emplace(node);
     // Its server stores the backlog too, as WAL and as pages.
     for (const DiskSpace& disk : answered) others_[disk.node] = disk.after(4 * backlog_bytes());
@@ -177,7 +175,7 @@ Task<Status> DiskGuard::free_some() {
     is_freeing_ = false;
     co_return Status();
   }
-  if (const auto& bases = server_.group.known().bases(); bases.size() > 1 && may_drop_history()) {
+  if (const auto& bases = server_.group.known().bases(); bases.size() > 1) {
     server_.context.log.warning("PostgreSQL's oldest base backup is dropped, which shortens the history: {}",
                                 nearly_full_words(server_.context, deciding_));
     Command command;
@@ -188,7 +186,7 @@ Task<Status> DiskGuard::free_some() {
   }
   CO_TRY_STATUS(co_await measure_data());
   // A base backup may have ended meanwhile, whose predecessor the next step drops.
-  const bool has_history = wal_.instance.bases_size() > 1 && may_drop_history();
+  const bool has_history = wal_.instance.bases_size() > 1;
   is_freeing_ = is_refusing_ || wants_base() || wal_.instance.upload().pieces() > 0 || has_history;
   co_return Status();
 }
@@ -203,12 +201,8 @@ Task<Status> DiskGuard::measure_data() {
   co_return Status();
 }
 
-bool DiskGuard::may_drop_history() const {
-  return server_.context.member.cluster.level() >= dropped_history_feature_level;
-}
-
 bool DiskGuard::wants_base() const {
-  if (!is_freeing_ || !may_drop_history()) return false;
+  if (!is_freeing_) return false;
   const bool is_measured = wal_.committed() < measured_at_ + growth_bytes_min;
   return is_measured && does_base_free_space(wal_.instance, data_bytes_, base_room_bytes());
 }

@@ -47,7 +47,6 @@ class DiskGuard {
   Task<Status> await_need_to_free();
   Task<Status> free_some();
   Task<Status> measure_data();
-  bool may_drop_history() const;
 
   Postmaster& server_;
   WalReceiver& wal_;

@@ -6,7 +6,6 @@ namespace asterism::databases {
 
 namespace {
 
-constexpr FeatureLevel databases_feature_level = 18;
 /// A replica that moves builds a server from nothing.
 const HeavyGroups instances_are_heavy("databases/", instances_max);
 
@@ -50,12 +49,7 @@ class DirectoryMachine final : public GroupMachine {
 
 Groups::Groups(Member& member)
     : member_(member),
-      set_(member,
-           {.name = "databases",
-            .folder = "databases",
-            .groups = set_size,
-            .rpc_method = method::group,
-            .level = databases_feature_level},
+      set_(member, {.name = "databases", .folder = "databases", .groups = set_size, .rpc_method = method::group},
            [this](const GroupMachine::Context& context) -> std::shared_ptr<GroupMachine> {
              if (context.number < instances_max) return instances_[context.number].make_machine(context);
              return std::make_shared<DirectoryMachine>(context, directory_changed);

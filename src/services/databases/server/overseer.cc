@@ -199,7 +199,7 @@ Task<Status> Overseer::end_primary(InstanceGroup& group, const Instance& instanc
         context_.member.rpc.call(primary, method::step_down, request.SerializeAsString(), deadline);
     const Result<Bytes> answer = co_await with_timeout_unless(watch_pause, is_up, deadline, std::move(asking));
     if (answer) co_return Status();
-    // Otherwise its server does not serve, or the node is down or of an earlier release.
+    // Otherwise its server does not serve, or the node is down.
     if (answer.error().code == ErrorCode::timeout && is_up()) co_return fail(answer.error());
   }
   CO_TRY_STATUS(co_await group.vacate(instance.epoch(), successor));

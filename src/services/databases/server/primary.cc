@@ -8,8 +8,6 @@
 namespace asterism::databases {
 
 static constexpr Duration start_poll = 20ms, majority_look_pause = 100ms;
-/// Every move notes the directory's epoch in the groups of both instances.
-static constexpr FeatureLevel noted_directory_feature_level = 19;
 /// The columns of IDENTIFY_SYSTEM.
 static constexpr size_t system_id_column = 0, flushed_column = 2, identity_columns = 3;
 
@@ -97,10 +95,7 @@ Task<Status> Primary::admit_answers() {
 Task<Status> Primary::note_directory(uint64_t epoch) {
   directory_epoch_ = std::max(directory_epoch_, epoch);
   const bool is_noted = instance().has_directory_epoch() && instance().directory_epoch() == directory_epoch_;
-  // This node may not yet know of the level at which a former primary has noted an epoch.
-  const bool may_note =
-      instance().has_directory_epoch() || server_.context.member.cluster.level() >= noted_directory_feature_level;
-  if (is_noted || !may_note) return finished(Status());
+  if (is_noted) return finished(Status());
   Command command;
   command.set_note_directory(directory_epoch_);
   return wal_.propose(std::move(command));

@@ -127,7 +127,7 @@ inline constexpr const char* sync_data = "exec initdb --sync-only >&2";
 inline constexpr const char* note_checked = R"sh(printf %s "$BASE" >"$PGHOST/checked")sh";
 
 /// Succeeds if the folder is whole and has the same $ORIGIN, and leaves it synced and ready for a standby. Gives what
-/// note_checked has written. The marks of feature level 18 lack the inode. The histories of timelines without WAL are
+/// note_checked has written. A stored mark may lack the inode. The histories of timelines without WAL are
 /// removed, so that the server asks for the timeline of its last record: see Standby::check_kept_wal().
 inline constexpr const char* resume = R"sh(
 flock --wait 30 9

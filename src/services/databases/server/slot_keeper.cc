@@ -39,8 +39,6 @@ Task<Result<std::vector<TextRow>>> SlotKeeper::ask(std::string text) {
 }
 
 Task<Status> SlotKeeper::save() {
-  // This node may not yet know of the level at which a former primary has stored slots.
-  if (!wal_.instance.has_slots() && server_.context.member.cluster.level() < slots_feature_level) co_return Status();
   const Semaphore::Permit turn = co_await saving_.acquire();
   // It stays set after a failure, and if the caller's session ends meanwhile.
   is_unsettled_ = true;

@@ -8,9 +8,6 @@
 
 namespace asterism::databases {
 
-/// Below it there are no replication connections, and slots end with their primary.
-inline constexpr FeatureLevel slots_feature_level = 19;
-
 class SlotKeeper {
  public:
   SlotKeeper(Postmaster& server, WalReceiver& wal) : server_(server), wal_(wal) {}

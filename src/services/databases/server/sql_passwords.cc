@@ -32,10 +32,6 @@ WITH
 SELECT count(*) FROM pg_authid JOIN changed ON rolname = name WHERE num_nonnulls(rolpassword, rolvaliduntil) > 0
 )sql";
 
-bool has_sql_passwords(const ServiceContext& context) {
-  return context.logins != nullptr && context.member.cluster.level() >= sql_passwords_feature_level;
-}
-
 std::string fingerprint_of_user(const AccessState& access, std::string_view name) {
   const Role* user = access.role(name);
   if (user == nullptr) return "";

@@ -6,9 +6,8 @@
 
 namespace asterism::databases {
 
-/// Below it, and in a cluster without logins, such passwords are ignored.
-inline constexpr FeatureLevel sql_passwords_feature_level = 19;
-bool has_sql_passwords(const ServiceContext& context);
+/// A cluster without logins ignores such passwords.
+inline bool has_sql_passwords(const ServiceContext& context) { return context.logins != nullptr; }
 
 /// It changes with the user's password, and with its rights to log in and to be a superuser. Empty without such a user.
 std::string fingerprint_of_user(const AccessState& access, std::string_view name);

@@ -163,8 +163,6 @@ Task<Result<json::object>> serve_drop(RouteParts parts, JsonCall& call) {
 }
 
 Task<Status> check_following_move(RouteParts parts, InstanceGroup& target, const JsonCall& call) {
-  if (parts.context.member.cluster.level() < logical_copy_feature_level)
-    co_return fail(ErrorCode::unsupported, "--follow is possible when all nodes run this version");
   // The first step drops a database of this name on the target.
   CO_TRY(const bool is_taken, co_await has_database(parts.context.member, target, call.text("database"), route_limit));
   if (is_taken)

@@ -118,8 +118,7 @@ Task<Status> InstanceBackup::save(std::string part, BackupWriter& out) {
     }
     co_return co_await out.add(is_head ? part : "", command.SerializeAsString());
   };
-  // During an upgrade, the earlier release must be able to restore the backup.
-  const auto copy = member_.cluster.level() >= saved_history_feature_level && !cut ? copy_history : copy_instance;
+  const auto copy = cut ? copy_instance : copy_history;
   CO_TRY(const Instance saved, cut ? cut->of(instance) : instance);
   if (!saved.bases().empty()) CO_TRY_STATUS(co_await copy(saved, ask, add));
   CO_TRY_STATUS(frozen.status());
@@ -221,8 +220,6 @@ Task<Status> InstanceBackup::restore(RestoreOrder order, BackupReader& in) {
   CO_TRY(const std::optional<BackupRecord> head, co_await in.next_head());
   if (!head) co_return Status();
   CO_TRY(const Command first, parse_message<Command>(head->value));
-  if (first.has_history()) CO_TRY_STATUS(co_await member_.wait_for_level(saved_history_feature_level));
-  if (first.has_shard()) CO_TRY_STATUS(co_await member_.wait_for_level(shards_feature_level));
   // A shard belongs to its cut only when it has its data.
   Command unfinished = first;
   if (first.has_shard()) unfinished.mutable_shard()->clear_id();

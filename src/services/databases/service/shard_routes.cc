@@ -14,10 +14,8 @@ namespace json = boost::json;
 
 constexpr Duration load_ask_limit = 1s;
 
-Status check_sharded_name(RouteParts parts, const Directory& directory, const std::string& name) {
+Status check_sharded_name(const Directory& directory, const std::string& name) {
   constexpr size_t name_bytes_max = 27;
-  if (parts.context.member.cluster.level() < shards_feature_level)
-    return fail(ErrorCode::unsupported, "shards are possible when all nodes run this version");
   TRY_STATUS(check_database_name(directory, name));
   const bool is_plain = name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_") == name.npos;
   if (name != common_name && name.size() <= name_bytes_max && is_plain) return {};
@@ -99,7 +97,7 @@ Task<Result<json::object>> serve_convert(RouteParts parts, JsonCall& call) {
       "current_database()) AND (datname <> {} OR encoding <> pg_char_to_encoding('UTF8'))";
   const std::string name = call.text("database");
   CO_TRY(const ChosenInstance chosen, co_await choose_by_database(parts, call));
-  CO_TRY_STATUS(check_sharded_name(parts, *chosen.directory, name));
+  CO_TRY_STATUS(check_sharded_name(*chosen.directory, name));
   CO_TRY(const Bytes other, co_await ask_primary(parts.context.member, *chosen.group,
                                                  fmt::format(others, in_quotes(name, '\'')), route_limit));
   if (other == name) co_return fail(ErrorCode::invalid_argument, "a database with shards has the encoding UTF8");
@@ -132,7 +130,7 @@ Task<Result<json::object>> create_shards(RouteParts parts, const JsonCall& call,
                                          std::string owner) {
   const std::string name = call.text("database");
   const uint64_t count = call.number("shards");
-  CO_TRY_STATUS(check_sharded_name(parts, *directory, name));
+  CO_TRY_STATUS(check_sharded_name(*directory, name));
   if (count < shards_min || count > shards_max || call.body.contains("instance"))
     co_return fail(ErrorCode::invalid_argument, "a database has {} to {} shards, each on a new instance", shards_min,
                    shards_max);

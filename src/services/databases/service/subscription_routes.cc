@@ -14,8 +14,6 @@ constexpr size_t source_text_bytes_max = 8 << 10;
 
 /// The instance of the call's `database`, which is an import's, and has the name of its subscription.
 Task<Result<InstanceGroup*>> choose_by_import(RouteParts parts, const JsonCall& call) {
-  if (parts.context.member.cluster.level() < logical_copy_feature_level)
-    co_return fail(ErrorCode::unsupported, "--follow is possible when all nodes run this version");
   if (!logical::is_copy_name(call.text("database"), logical::import_prefix))
     co_return fail(ErrorCode::invalid_argument, "only the database of an import subscribes");
   for (const char* member : {"source", "password"}) {
@@ -51,7 +49,7 @@ Task<Status> check_no_subscription(RouteParts parts, InstanceGroup& group, std::
 
 Task<Status> drop_subscription_of(RouteParts parts, InstanceGroup& group, std::string database) {
   Member& member = parts.context.member;
-  if (logical::is_copy_name(database, logical::import_prefix) && member.cluster.level() >= logical_copy_feature_level)
+  if (logical::is_copy_name(database, logical::import_prefix))
     CO_TRY_STATUS(co_await set_source_password(member, group, database, "", route_limit));
   CO_TRY(const Bytes name, co_await ask_primary(member, group, logical::find_subscription(database), route_limit));
   if (name.empty()) co_return Status();

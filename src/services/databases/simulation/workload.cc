@@ -255,8 +255,7 @@ class DatabaseWorkload final : public DatabaseClients {
 
 bool simulates_shards(simulation::ClientView& cluster) {
   constexpr double sharded_share = 0.25;
-  const bool may_have_shards = cluster.founders_level() >= shards_feature_level && !cluster.has_datacenters();
-  return may_have_shards && cluster.simulation().stream(kind_stream).chance(sharded_share);
+  return !cluster.has_datacenters() && cluster.simulation().stream(kind_stream).chance(sharded_share);
 }
 
 std::unique_ptr<simulation::Workload> make_database_workload(simulation::ClientView& cluster,

@@ -18,7 +18,6 @@ inline constexpr const char* main_name = "main";
 /// Databases whose names lead to another instance than `main`.
 inline constexpr int placements_max = 4096;
 
-inline constexpr uint32_t shards_feature_level = 19;
 inline constexpr uint32_t shards_min = 1, shards_max = instances_max - 1;
 
 /// Errors, which change nothing: invalid_argument, already_exists, not_found, too_large; wrong_epoch if the command was
