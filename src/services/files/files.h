@@ -139,7 +139,7 @@ class Files {
   struct Edit {
     std::vector<Range> ranges;       // ascending, apart from one another, edit_bytes_max together
     std::optional<uint64_t> length;  // of the file, before they are written; more of it is zeros
-    bool append = false;  // the only range is written at the end; at its offset while older nodes are members
+    bool append = false;             // the only range is written at the end
   };
   static constexpr size_t edit_ranges_max = 1000;
   static constexpr uint64_t edit_bytes_max = 64 << 20;
@@ -175,11 +175,11 @@ class Files {
     co_return fail(ErrorCode::unsupported, "writers cannot be taken over");
   }
   virtual Task<Status> truncate(FileUser user, std::string path, uint64_t bytes) = 0;
-  /// As Names::concatenate. Errors: also unsupported while older nodes are members.
+  /// As Names::concatenate.
   virtual Task<Status> concatenate(FileUser user, std::string target, std::vector<std::string> sources) = 0;
   virtual Task<Result<bool>> is_written(FileUser user, std::string path) = 0;
   /// Takes the file from its writer, if it has one. What readers could see stays, and the writer's next bytes are
-  /// refused. Errors: also unsupported while older nodes are members.
+  /// refused.
   virtual Task<Status> end_lease(FileUser user, std::string path) = 0;
   /// Up to Names::page_entries_max files that have a writer, by ids after `after`. For administrators.
   virtual Task<Result<std::vector<Written>>> list_written(FileUser user, uint64_t after) = 0;
@@ -191,7 +191,7 @@ class Files {
   virtual Task<Result<Names::Entry>> make(FileUser user, std::string path, New made) = 0;
   /// Gives a file another name.
   virtual Task<Result<Names::Entry>> link(FileUser user, std::string path, std::string to) = 0;
-  /// As Names::clone. Errors: also unsupported while older nodes are members.
+  /// As Names::clone.
   virtual Task<Result<Names::Entry>> clone(FileUser user, std::string path, std::string to) = 0;
 
   virtual Task<Status> make_directory(FileUser user, std::string path, uint16_t mode, bool parents) = 0;

@@ -271,7 +271,7 @@ Status Names::remove(const Caller& caller, BytesView path, bool recursive, bool 
   Place& removed = found.last();
   Changes changes;
   if (found.is_nowhere()) {
-    const bool asked_for = caller.format >= links_format;  // else older replicas would do something else
+    const bool asked_for = caller.format >= links_format;  // a step of the first format must keep its outcome
     if (asked_for && !keeps(caller, removed.record.entry))
       return denied(caller, path, "remove it while others have it open");
     if (!keep) TRY_STATUS(unlink(changes, removed));

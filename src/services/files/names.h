@@ -74,8 +74,8 @@ class Names {
     return error.code == ErrorCode::unsupported && error.message.ends_with(in_flat_bucket);
   }
   /// Of stored entries. The second one says what the first one cannot, and is used only for that. The third one is
-  /// for directories with a quota, the fourth one for files with a block size. The steps of these two do what older
-  /// replicas would do in another way.
+  /// for directories with a quota, the fourth one for files with a block size. Steps of these two formats also
+  /// have other effects than steps of the formats before them.
   static constexpr uint8_t first_format = 1, links_format = 2, steps_format = 3, blocks_format = 4;
   /// Of steps only: they know services_path and clones.
   static constexpr uint8_t clones_format = 5;
@@ -92,7 +92,7 @@ class Names {
     std::vector<std::string> groups;
     bool administrator = false;  // may do everything
     WallTime now;
-    uint8_t format = steps_format;  // the newest that every replica reads
+    uint8_t format = steps_format;  // of the step: a stored one takes effect as its format says
     /// Bits of the mode for others that do not count: 4 to read, 2 to write. Sticky directories such as /tmp keep them,
     /// and all may list the root.
     uint8_t withheld = 0;

@@ -58,7 +58,8 @@ Result<Names::Entry> NamesMachine::create_over(const Names::Caller& caller, cons
   const std::string& path = step.path();
   const auto& wanted = step.create();
   TRY(const Names::Entry found, names_.find(caller, path));
-  const bool as_hdfs = caller.format >= Names::blocks_format;  // older replicas keep the entry of a replaced file
+  // Steps of earlier formats keep the entry of a replaced file.
+  const bool as_hdfs = caller.format >= Names::blocks_format;
   if (as_hdfs && !wanted.replace()) TRY_STATUS(check_unwritten(found.id, path, caller.now));
   if (found.kind == Names::Kind::directory || !wanted.replace())
     return fail(ErrorCode::already_exists, "{} exists already", path);

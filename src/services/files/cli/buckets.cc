@@ -23,10 +23,9 @@ struct BucketOptions {
   bool put = false, flat = false, convert = false, json = false;
 };
 
-Result<RouteClient> open_bucket_routes(RealCore& core, const BucketOptions& options, std::string_view what = "S3") {
+Result<RouteClient> open_bucket_routes(RealCore& core, const BucketOptions& options) {
   return RouteClient::open(core, options.data,
-                           {.absent = fmt::format("the nodes serve no files, or run a release without {}", what),
-                            .stopped = no_node_runs(options.data)});
+                           {.absent = "the nodes serve no files", .stopped = no_node_runs(options.data)});
 }
 
 /// Prints the answer, or what `words` makes of it.
@@ -62,7 +61,7 @@ Task<Status> await_conversion(RouteClient& routes, const BucketOptions& options,
 
 Status convert_to_flat(const BucketOptions& options, std::string name) {
   RealCore core;
-  TRY(RouteClient routes, open_bucket_routes(core, options, "flat buckets"));
+  TRY(RouteClient routes, open_bucket_routes(core, options));
   return run_task(core, await_conversion(routes, options, std::move(name))).value_or(Status());
 }
 

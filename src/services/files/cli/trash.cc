@@ -7,9 +7,8 @@ namespace asterism {
 namespace json = boost::json;
 
 Task<Result<std::optional<Trash>>> Trash::find(RemoteFiles& files) {
-  const auto defaults = co_await files.call(HttpMethod::get, "GETSERVERDEFAULTS", "/");
-  if (!defaults && defaults.error().code != ErrorCode::invalid_argument) co_return fail(defaults.error());
-  const json::value* known = defaults ? find_member(*defaults, "FsServerDefaults") : nullptr;  // older nodes have none
+  CO_TRY(const json::object defaults, co_await files.call(HttpMethod::get, "GETSERVERDEFAULTS", "/"));
+  const json::value* known = find_member(defaults, "FsServerDefaults");
   if (known == nullptr || !known->is_object() || integer_member(known->get_object(), "trashInterval") == 0)
     co_return std::nullopt;
   CO_TRY(const json::object root, co_await files.call(HttpMethod::get, "GETTRASHROOT", "/"));

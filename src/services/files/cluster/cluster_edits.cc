@@ -88,7 +88,7 @@ Task<Result<Names::Entry>> ClusterFiles::edit(FileUser user, std::string path, E
   auto& edited = *step.mutable_edit();
   set_ranges(edited, edit.ranges);
   if (edit.length) edited.set_length(*edit.length);
-  edited.set_append(edit.append && context_.member.cluster.level() >= blocks_feature_level);
+  edited.set_append(edit.append);
   std::shared_ptr<PieceWriter> piece;
   if (bytes > Names::small_bytes_max) {
     CO_TRY(piece, co_await begin_piece(0, {}));
@@ -141,7 +141,6 @@ Task<Status> ClusterFiles::empty_entry(FileUser user, std::string path) {
 }
 
 Task<Status> ClusterFiles::concatenate(FileUser user, std::string target, std::vector<std::string> sources) {
-  CO_TRY_STATUS(check_newest_steps("concatenating files"));
   Step step;
   step.set_path(std::move(target));
   for (const std::string& source : sources) step.mutable_concatenate()->add_sources(source);
@@ -219,8 +218,6 @@ Task<Result<Names::Entry>> ClusterFiles::link(FileUser user, std::string path, s
 }
 
 Task<Result<Names::Entry>> ClusterFiles::clone(FileUser user, std::string path, std::string to) {
-  if (context_.member.cluster.level() < clones_feature_level)
-    co_return fail(ErrorCode::unsupported, "sharing a file's bytes is possible when all nodes run this version");
   Step step;
   step.set_path(std::move(path));
   step.mutable_clone()->set_to(std::move(to));

@@ -143,7 +143,7 @@ Task<Status> ClusterFiles::change_audited(std::string what, FileUser user, Step 
 
 Task<Status> ClusterFiles::change(FileUser user, Step step) {
   const bool describes = step.has_set_mode() || step.has_set_owner() || step.has_set_attribute();
-  step.set_tells_flat(describes && context_.member.cluster.level() >= flat_feature_level);
+  step.set_tells_flat(describes);
   CO_TRY(const Answer answer, co_await take(std::move(user), std::move(step)));
   if (answer.is_flat_bucket() && recall_flat_) co_await recall_flat_();
   co_return Status();
@@ -236,7 +236,6 @@ Task<Result<Files::Summary>> ClusterFiles::summarize(FileUser user, std::string 
 }
 
 Task<Result<Names::Quota>> ClusterFiles::ask_quota(FileUser user, std::string path) {
-  if (context_.member.cluster.level() < links_feature_level) co_return Names::Quota();
   Question question;
   question.set_path(std::move(path));
   question.set_quota(true);
@@ -370,7 +369,7 @@ Task<Result<std::shared_ptr<FileWriter>>> ClusterFiles::create_writer(FileUser u
   create.set_replace(creation.replace);
   create.set_writer(writer);
   create.set_block_bytes(creation.block_bytes);
-  create.set_tells_writer(context_.member.cluster.level() >= told_writers_feature_level);
+  create.set_tells_writer(true);
   CO_TRY(const Answer answer, co_await take(user, std::move(step)));
   co_return co_await open_writer(std::move(user), std::move(path), writer, answer);
 }
@@ -380,8 +379,8 @@ Task<Result<std::shared_ptr<FileWriter>>> ClusterFiles::append(FileUser user, st
   Step step;
   step.set_path(path);
   step.mutable_append()->set_writer(writer);
-  step.mutable_append()->set_with_tail(context_.member.cluster.level() >= sync_feature_level);
-  step.mutable_append()->set_tells_writer(context_.member.cluster.level() >= told_writers_feature_level);
+  step.mutable_append()->set_with_tail(true);
+  step.mutable_append()->set_tells_writer(true);
   Result<Answer> answer = co_await take(user, step);
   if (!answer && Names::is_being_written(answer.error()) && co_await end_silent_lease(user, path)) {
     if (user.request != 0) user.request = ~user.request;  // the names remember the refusal
@@ -420,11 +419,6 @@ Task<Status> ClusterFiles::truncate(FileUser user, std::string path, uint64_t by
   return change(std::move(user), std::move(step));
 }
 
-Status ClusterFiles::check_newest_steps(std::string_view what) const {
-  if (context_.member.cluster.level() >= blocks_feature_level) return {};
-  return fail(ErrorCode::unsupported, "{} is possible when all nodes run this version", what);
-}
-
 Task<Result<bool>> ClusterFiles::is_written(FileUser user, std::string path) {
   Question question;
   question.set_path(std::move(path));
@@ -434,7 +428,6 @@ Task<Result<bool>> ClusterFiles::is_written(FileUser user, std::string path) {
 }
 
 Task<Status> ClusterFiles::end_lease(FileUser user, std::string path) {
-  CO_TRY_STATUS(check_newest_steps("recovering a lease"));
   CO_TRY(Names::Entry file, co_await find(user, path));
   if (file.writer != 0) {
     CO_TRY_STATUS(co_await check_access(user, path, write_access));
@@ -486,7 +479,7 @@ Task<Result<uint64_t>> ClusterFiles::take_piece_id(uint32_t owner) {
   if (next_piece_ == pieces_end_) {
     Step step;
     step.mutable_take_pieces()->set_count(piece_ids_at_once);
-    step.mutable_take_pieces()->set_by_term(context_.member.cluster.level() >= piece_ids_feature_level);
+    step.mutable_take_pieces()->set_by_term(true);
     CO_TRY(const Answer answer, co_await names_.take(administrator, std::move(step)));
     next_piece_ = answer.first_piece();
     pieces_end_ = next_piece_ + piece_ids_at_once;

@@ -131,8 +131,6 @@ class ClusterFiles final : public Files {
   Task<bool> end_silent_lease(FileUser user, std::string path);
   /// As the names know it.
   Task<Result<Names::Quota>> ask_quota(FileUser user, std::string path);
-  /// Errors: unsupported, naming `what`, while a member does not know the steps of Names::blocks_format.
-  Status check_newest_steps(std::string_view what) const;
   /// Takes an edit whose bytes are in the step, with these bytes in a piece instead.
   Task<Result<Answer>> take_in_piece(FileUser user, Step step);
   /// Moves the bytes that lie in the file's entry into a piece.

@@ -26,7 +26,7 @@ uint64_t ClusterFiles::make_writer_id(const FileUser& user) {
 
 Task<bool> ClusterFiles::reach_writer(Names::Entry file, Lease lease) {
   const NodeId node{static_cast<uint32_t>(file.writer >> writer_node_shift)};
-  // The id of a writer on a node of an earlier release is random.
+  // The node may have been removed, and a stored id may be random.
   if (context_.member.cluster.node(node) == nullptr) co_return false;
   if (node != context_.self && !context_.member.liveness.up(node)) co_return false;
   Bytes request;
@@ -70,15 +70,12 @@ Task<Status> ClusterFiles::end_lease_of(const Names::Entry& file) {
 }
 
 Task<bool> ClusterFiles::end_silent_lease(FileUser user, std::string path) {
-  if (context_.member.cluster.level() < takeover_feature_level) co_return false;
   const Result<Names::Entry> file = co_await find(std::move(user), std::move(path));
   if (!file || file->writer == 0 || !co_await reach_writer(*file, Lease::revoked_if_silent)) co_return false;
   co_return (co_await end_lease_of(*file)).has_value();
 }
 
 Task<Result<std::shared_ptr<FileWriter>>> ClusterFiles::take_over(FileUser user, uint64_t file) {
-  if (context_.member.cluster.level() < takeover_feature_level)
-    co_return fail(ErrorCode::unsupported, "a writer goes on elsewhere when all nodes run this version");
   const std::string path = Names::path_by_id(file);
   CO_TRY(const Names::Entry entry, co_await find(user, path));
   if (entry.writer == 0 || user.writer_mark == 0 || (entry.writer & writer_mark_bits) != mark_in_id(user))

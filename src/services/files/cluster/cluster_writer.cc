@@ -40,10 +40,8 @@ ClusterWriter::~ClusterWriter() {
 
 Task<Status> ClusterWriter::commit(files::proto::Step::Write write, uint64_t offset) {
   const uint64_t end = offset + write.small().size() + (write.pieces().empty() ? 0 : write.pieces(0).bytes());
-  if (names_take_offsets()) {
-    write.set_offset(offset);
-    write.set_file_bytes(committed_bytes_);
-  }
+  write.set_offset(offset);
+  write.set_file_bytes(committed_bytes_);
   files::proto::Step step;
   step.set_path(path_);
   *step.mutable_write() = std::move(write);
@@ -177,7 +175,7 @@ Task<Status> ClusterWriter::sync_in_turn() {
   if (bytes_ == committed_bytes_ || files_.context().defects.has(defect::sync_in_memory)) co_return Status();
   if (error_) co_return fail(*error_);
   const Status done = co_await finish_or_fail(piece_ && tail_ ? commit_tail() : commit_all(false));
-  if (!tail_ && names_take_offsets()) tail_.emplace();
+  if (!tail_) tail_.emplace();
   co_return done;
 }
 

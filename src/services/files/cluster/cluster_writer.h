@@ -50,7 +50,6 @@ class ClusterWriter final : public FileWriter, public std::enable_shared_from_th
   Task<Status> commit_piece(PieceWriter& piece, uint64_t offset, bool close);
   /// The content of `write` replaces the file's from `offset` on.
   Task<Status> commit(files::proto::Step::Write write, uint64_t offset);
-  bool names_take_offsets() const { return files_.context().member.cluster.level() >= sync_feature_level; }
 
   ClusterFiles& files_;
   const std::string path_;

@@ -66,7 +66,6 @@ const ContentKeys::Key* ContentKeys::find_key(BytesView nonce) const {
 /// Gets the random bytes from the names, and yields the mark that they keep. Names that have lost their bytes get the
 /// ones that this node remembers, so that objects which have outlived them stay readable.
 Task<Result<Bytes>> ContentKeys::load() {
-  CO_TRY_STATUS(co_await context_.member.wait_for_level(flat_feature_level));
   files::proto::Step step;
   step.set_keep_key(stored_.empty() ? SecretRandom(context_).bytes(stored_key_bytes) : stored_);
   CO_TRY(const files::proto::Answer answer, co_await names_.take(administrator, std::move(step)));

@@ -37,7 +37,7 @@ class ContentKeys {
   ContentKeys(ServiceContext& context, NamesClient& names);
 
   /// The first call in a cluster creates its key. Errors: also unavailable where this node's secret is not the
-  /// cluster's; unsupported below feature level 19.
+  /// cluster's.
   Task<Result<KeyStream>> new_stream();
   /// Whether the cluster still has the key of a stream that began a while ago. Errors: those of new_stream().
   Task<Result<bool>> still_has_key(Bytes nonce);

@@ -27,7 +27,6 @@ Task<Result<LostPieces>> find_lost_pieces(ClusterFiles& files) {
   question.set_members(static_cast<uint32_t>(cluster.ring().machines()));
   for (const NodeId node : cluster.removed_nodes()) question.add_removed(node.value);
   const auto answer = co_await files.piece_owners().ask_lost(std::move(question));
-  if (!answer && answer.error().code == ErrorCode::unsupported) co_return lost;  // an older version leads the names
   if (!answer) co_return fail(answer.error());
   for (const auto& piece : answer->pieces()) lost.pieces.insert(piece.id());
   lost.missing_copies = answer->missing_copies();

@@ -134,10 +134,8 @@ void NamesClient::set_caller(const FileUser& user, files::proto::Caller& caller)
   caller.set_administrator(user.administrator);
   caller.set_passes_flat(user.passes_flat);
   caller.set_now_us(context_.clock.wall_now().us);
-  if (context_.member.cluster.level() >= links_feature_level) caller.set_format(Names::steps_format);
-  if (context_.member.cluster.level() >= blocks_feature_level) caller.set_format(Names::blocks_format);
-  if (context_.member.cluster.level() >= clones_feature_level) caller.set_format(Names::clones_format);
-  if (!user.fence.writer.empty() && context_.member.cluster.level() >= fences_feature_level) {
+  caller.set_format(Names::clones_format);
+  if (!user.fence.writer.empty()) {
     caller.mutable_fence()->set_writer(user.fence.writer);
     caller.mutable_fence()->set_epoch(user.fence.epoch);
   }
@@ -156,8 +154,6 @@ Names::Caller NamesClient::caller_at(const FileUser& user, std::string_view path
 }
 
 Task<Status> NamesClient::create(Instant deadline) {
-  // The first steps use the newest format if the cluster is about to allow it.
-  (void)co_await context_.member.wait_for_level(blocks_feature_level, deadline);
   CO_TRY_STATUS(co_await group_.create(deadline));
   co_await make_first_directories(deadline);
   co_return Status();

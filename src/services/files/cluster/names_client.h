@@ -8,19 +8,6 @@
 
 namespace asterism {
 
-/// Entries and steps of Names::blocks_format; the steps `Concatenate` and `EndLease`, and `Edit` at the end of a file.
-inline constexpr FeatureLevel blocks_feature_level = 8;
-/// Steps of Names::clones_format, and the step `clone`.
-inline constexpr FeatureLevel clones_feature_level = 15;
-/// The field `tells_writer` of the steps `Create` and `Append`.
-inline constexpr FeatureLevel told_writers_feature_level = 18;
-/// Writers that move between nodes (cluster_takeover.cc): their RPCs.
-inline constexpr FeatureLevel takeover_feature_level = 18;
-/// The step and the question `object`, which S3 needs.
-inline constexpr FeatureLevel objects_feature_level = 18;
-/// Flat buckets: their groups, the pieces that these own, and the step `change_flat`. Policies beyond public reading.
-inline constexpr FeatureLevel flat_feature_level = 19;
-
 /// In whose name the nodes themselves act.
 inline const FileUser administrator = FileUser::named("root");
 /// The same for what the names themselves hold: it finds no object of a flat bucket's groups.

@@ -38,7 +38,6 @@ TEST(NeighbourFiles, RejectAWriterOfAnEarlierEpoch) {
     const FileAccess::Creation creation{.replace = true, .fence = {.writer = std::move(writer), .epoch = epoch}};
     return cluster.run(0, files.create("", std::move(path), creation));
   };
-  ASSERT_TRUE(cluster.run(0, cluster.node(0).context().member.wait_for_level(fences_feature_level, Instant::never())));
   const auto begun = create("/begun", "w", 5);
   ASSERT_TRUE(cluster.run(0, begun.value()->write("late")));
   ASSERT_TRUE(cluster.run(0, create("/a", "w", 6).value()->close()));

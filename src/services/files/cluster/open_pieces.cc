@@ -27,7 +27,6 @@ OpenPieces::OpenPieces(ServiceContext& context, NamesClient& names, PieceNetwork
 }
 
 void OpenPieces::announce(Writer writer, const PieceWriter& piece, uint64_t offset) {
-  if (context_.member.cluster.level() < takeover_feature_level) return;
   const Bytes note = encode_numbers({writer.first, writer.second, piece.piece(), offset});
   for (const NodeId node : piece.nodes())
     context_.member.rpc.send(node, rpc_method::piece_note, note, RpcPriority::bulk);

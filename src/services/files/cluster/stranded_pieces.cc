@@ -72,7 +72,6 @@ Task<StrandedPieces::Found> StrandedPieces::find(std::set<NodeId> holders, NodeD
   if (!failure) co_return found;
   found.is_complete = false;
   found.doubt = failure->message;
-  if (failure->code == ErrorCode::unsupported) found.doubt = "a node that keeps the names of files is not upgraded yet";
   if (failure->code == ErrorCode::timeout && effort == NodeData::Effort::thorough) {
     found.doubt = "not all pieces of files are examined yet; the same command goes on where this one has stopped";
     search.paused_at = files_.context().executor.now();

@@ -59,7 +59,6 @@ Task<void> Buckets::recall() {
 }
 
 Task<Status> Buckets::replace(FileUser user, std::string path, files::proto::Step::ChangeFlat asked) {
-  CO_TRY_STATUS(co_await context_.member.wait_for_level(flat_feature_level));
   const bool was_flat = !asked.expected().empty();
   files::proto::Step step;
   step.set_path(std::move(path));
@@ -74,7 +73,6 @@ Task<Status> Buckets::replace(FileUser user, std::string path, files::proto::Ste
 }
 
 Task<Status> Buckets::create(FileUser user, std::string path, FlatBucket wanted, std::optional<uint16_t> new_mode) {
-  CO_TRY_STATUS(co_await context_.member.wait_for_level(flat_feature_level));
   wanted.set_id(context_.random.next() >> 1);
   wanted.set_generation(1);
   // This creates the groups, so that no client's request waits for that.

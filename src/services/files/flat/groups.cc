@@ -45,11 +45,7 @@ class ObjectsMachine final : public GroupMachine {
 Groups::Groups(ClusterFiles& files)
     : files_(files),
       set_(files.context().member,
-           {.name = groups_name,
-            .folder = files_folder,
-            .groups = count,
-            .rpc_method = rpc_method::flat_groups,
-            .level = flat_feature_level},
+           {.name = groups_name, .folder = files_folder, .groups = count, .rpc_method = rpc_method::flat_groups},
            [this](const GroupMachine::Context& context) {
              return std::make_shared<ObjectsMachine>(context, [this] {
                has_new_events_ = true;

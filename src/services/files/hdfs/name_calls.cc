@@ -335,13 +335,6 @@ NameCalls::Answer<Create> NameCalls::serve(const Caller& caller, const Create& c
                                  .block_bytes = request.block_bytes()};
   const FileUser user = as_writer(caller, writer_of(caller, request));
   auto writer = co_await files_.create(user, request.path(), creation);
-  // While older nodes are members, a client replaces no file with a writer but its own.
-  const bool in_use = !writer && creation.replace && Names::is_being_written(writer.error());
-  if (const auto own = in_use ? writes_.find(writer_of(caller, request), request.path(), 0) : nullptr) {
-    writes_.remove(*own);
-    (void)co_await own->writer->close();
-    writer = co_await files_.create(user, request.path(), creation);
-  }
   if (!writer) co_return not_made(writer.error());
   set_for_writer(*response.mutable_status(), (*writer)->entry(), request.block_bytes());
   const auto write = writes_.add(writer_of(caller, request), request.path(), caller.user.request, std::move(*writer));
@@ -510,11 +503,8 @@ NameCalls::Answer<Truncate> NameCalls::serve(const Caller& caller, const Truncat
 /// The file is closed at once, with the packets that were acknowledged.
 NameCalls::Answer<RecoverLease> NameCalls::serve(const Caller& caller, const RecoverLease& call) {
   const Status ended = co_await files_.end_lease(caller.user, call.request.path());
-  if (ended) co_return result_of(true);
-  if (ended.error().code != ErrorCode::unsupported) co_return fail(file_error(ended.error(), call.request.path()));
-  const Result<bool> written = co_await files_.is_written(caller.user, call.request.path());
-  if (!written) co_return fail(file_error(written.error(), call.request.path()));
-  co_return result_of(!*written);  // clients ask again until the lease has ended by itself
+  if (!ended) co_return fail(file_error(ended.error(), call.request.path()));
+  co_return result_of(true);
 }
 
 NameCalls::Answer<IsFileClosed> NameCalls::serve(const Caller& caller, const IsFileClosed& call) {

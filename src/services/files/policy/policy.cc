@@ -154,7 +154,6 @@ class Policy::Parser {
     if ((plain == nullptr) == (negated == nullptr))
       return fail(ErrorCode::invalid_argument, "A statement has either {0} or Not{0}", name);
     list.is_negated = negated != nullptr;
-    policy_.fits_first_form_ &= !list.is_negated;
     return list.is_negated ? negated : plain;
   }
 
@@ -174,15 +173,12 @@ class Policy::Parser {
     TRY_STATUS(read_principals(members, statement));
     TRY_STATUS(read_actions(members, statement));
     TRY(const Reach reach, read_resources(members, statement));
-    if (const json::value* conditions = members.if_contains("Condition")) {
-      policy_.fits_first_form_ = false;
+    if (const json::value* conditions = members.if_contains("Condition"))
       TRY_STATUS(read_conditions(*conditions, statement));
-    }
     if (is_new()) {
       TRY_STATUS(check_takes_effect(statement, reach));
       compare_with_second_form(statement);
     }
-    policy_.fits_first_form_ &= statement.effect == Effect::allow;
     policy_.statements_.push_back(std::move(statement));
     return {};
   }
@@ -212,7 +208,6 @@ class Policy::Parser {
       if (is_new()) TRY_STATUS(check_principal(principal, role, statement));
       statement.principals.items.push_back(std::move(role));
     }
-    policy_.fits_first_form_ &= principals.size() == 1 && principals.front() == "*";
     return {};
   }
 
@@ -232,7 +227,6 @@ class Policy::Parser {
       if (pattern != "*" && (!pattern.starts_with(service) || !names_an_action(pattern.erase(0, service.size()))))
         return fail(ErrorCode::invalid_argument, "Policy has invalid action: {}", action);
       const bool reads_object = pattern == "getobject" || pattern == "getobjectversion";
-      policy_.fits_first_form_ &= reads_object || pattern == "listbucket" || pattern == "getbucketlocation";
       // The first form did not tell the two apart.
       if (kind_ == Kind::first_form && reads_object) pattern = "getobject";
       statement.actions.items.push_back(std::move(pattern));
@@ -253,7 +247,6 @@ class Policy::Parser {
       const bool may_name_it = kind_ == Kind::of_user || matches_pattern(bucket, policy_.bucket_, both_wildcards);
       if ((!has_arn && resource != "*") || !may_name_it)
         return fail(ErrorCode::invalid_argument, "Policy has invalid resource");
-      policy_.fits_first_form_ &= bucket == policy_.bucket_ && !resource.contains("${");
       TRY(Text text, Text::parse(resource, true, has_variables_));
       statement.resources.items.push_back(std::move(text));
       const Reach own = Reach::of(resource);

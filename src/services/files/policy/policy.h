@@ -6,7 +6,7 @@
 // - Form 2, of feature level 19, begins with the byte 2. A path in a principal's ARN is part of the role's name there,
 //   and no Deny concerns s3:GetObjectAttributes. A condition sees its key for any action whose operation uses a value
 //   for it, and an unsigned request has no aws:userid. An Allow must hold in that reading and in today's.
-// - Form 1, of feature level 18, is the document alone. It only lets everybody read, and "${" is no variable there.
+// - Form 1 is the document alone. It only lets everybody read, and "${" is no variable there.
 #pragma once
 
 #include <span>
@@ -55,8 +55,6 @@ class Policy {
   bool needs_existing_tags() const;
   /// By AWS's definition: whether it allows anything to "*" without a condition that fixes the user or the network.
   bool is_public() const;
-  /// Whether stored form 1 can hold it.
-  bool fits_first_form() const { return fits_first_form_; }
   /// Whether all of it takes effect in stored form 2.
   bool fits_second_form() const { return lost_in_second_form_.empty(); }
 
@@ -83,7 +81,6 @@ class Policy {
 
   std::string bucket_;
   std::vector<Statement> statements_;
-  bool fits_first_form_ = true;
   bool is_in_second_form_ = false;
   std::string lost_in_second_form_;  // names a part of a new policy that would have no effect in form 2
 };

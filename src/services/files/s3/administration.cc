@@ -191,7 +191,6 @@ Task<Response> Administration::serve(Call& call) {
   // Without logins every key may do everything already, and the sender's secret, which opens the body, is unknown.
   if (!call.has_logins()) co_return empty_response(operation->status);
   if (!call.requester.administrator) co_return access_denied("Only superusers may do this.");
-  CO_TRY_STATUS(co_await call.context.member.wait_for_level(flat_feature_level));
   const Semaphore::Permit turn = co_await turn_.acquire();
   // The script's previous request may have gone to another node.
   CO_TRY_STATUS(co_await call.context.member.metadata.barrier(call.context.executor.now() + NamesClient::patience));

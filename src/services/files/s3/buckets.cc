@@ -101,9 +101,7 @@ Task<Checked<Bytes>> prepare_policy(BytesView text, Call& call) {
   if (!rules) co_return fault(400, "MalformedPolicy", rules.error().message);
   if (rules->is_public() && PublicBlock::of(call.bucket.attributes).refuses_policies)
     co_return access_denied("The bucket blocks public policies.");
-  if (rules->fits_first_form() && member.cluster.level() < flat_feature_level) co_return Bytes(text);
-  CO_TRY_STATUS(
-      co_await member.wait_for_level(rules->fits_second_form() ? flat_feature_level : ownership_feature_level));
+  if (!rules->fits_second_form()) CO_TRY_STATUS(co_await member.wait_for_level(ownership_feature_level));
   if (rules->has_deny())
     CO_TRY_STATUS(co_await make_flat(call, "Other protocols would pass a Deny by in a directory, so this policy"));
   co_return policy::Policy::stored_form(text, call.bucket.name,
@@ -137,14 +135,11 @@ Task<Checked<Bytes>> prepare_encryption(BytesView text, Call& call) {
   if (wanted == nullptr) co_return malformed_xml("it has one Rule with ApplyServerSideEncryptionByDefault");
   CO_TRY_STATUS(check_encryption_algorithm(trimmed(wanted->text_of("SSEAlgorithm"))));
   if (!wanted->text_of("KMSMasterKeyID").empty()) co_return invalid_argument("AES256 takes no KMSMasterKeyID.");
-  // Older nodes would store objects in plain text.
-  CO_TRY_STATUS(co_await call.context.member.wait_for_level(flat_feature_level));
   co_return without_spaces(text, root);
 }
 
 Task<Checked<Bytes>> prepare_public_block(BytesView text, Call& call) {
   CO_TRY(const PublicBlock block, PublicBlock::parse(text));
-  CO_TRY_STATUS(co_await call.context.member.wait_for_level(flat_feature_level));  // older nodes would block nothing
   co_return block.document();
 }
 
@@ -315,7 +310,6 @@ Task<Done> set_object_public(Call& call, const Names::Entry& entry, bool is_publ
   const std::string path = Names::path_by_id(entry.id);
   ClusterFiles& files = call.store.files();
   if (sets_mode) CO_TRY_STATUS(co_await files.set_mode(call.user, path, mode));
-  if (call.context.member.cluster.level() < flat_feature_level) co_return Done();
   const Status marked = co_await files.set_any_attribute(administrator, path, object_attribute::readable,
                                                          is_public ? std::optional<Bytes>("1") : std::nullopt);
   if (!marked && (is_public || marked.error().code != ErrorCode::not_found)) co_return fail(marked.error());

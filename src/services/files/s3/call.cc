@@ -124,15 +124,12 @@ Checked<ObjectStep> Call::new_put(std::string_view object, const HttpHeaders& he
   if (is_public) {
     TRY_STATUS(authorize_also(*this, {.action = "PutObjectAcl", .key = object, .described_by = form}, false));
     step.mutable_put()->set_mode(step.put().mode() | names::readable);
-    // An older replica would keep the attribute where a directory's key is written again.
-    if (context.member.cluster.level() >= flat_feature_level) attributes[object_attribute::readable] = "1";
+    attributes[object_attribute::readable] = "1";
   }
   const auto encryption = std::ranges::find(headers, encryption_header, &HttpHeaders::value_type::first);
   if (encryption != headers.end()) TRY_STATUS(check_encryption_algorithm(encryption->second));
-  if (encryption != headers.end() || bucket.attributes.contains(object_attribute::encryption)) {
-    TRY_STATUS(context.member.cluster.check_active(flat_feature_level));
+  if (encryption != headers.end() || bucket.attributes.contains(object_attribute::encryption))
     attributes[object_attribute::encrypted] = "1";
-  }
   to_proto(attributes, *step.mutable_put()->mutable_attributes());
   return step;
 }

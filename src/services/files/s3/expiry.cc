@@ -14,7 +14,6 @@ Expiry::Expiry(ServiceContext& context, Store& store, Conversions& conversions)
 }
 
 const NamesObjects* Expiry::led(uint32_t owner) const {
-  if (context_.member.cluster.level() < objects_feature_level) return nullptr;
   if (owner == 0) {
     const NamesMachine* machine = store_.files().names().led();
     return machine != nullptr ? &machine->objects() : nullptr;

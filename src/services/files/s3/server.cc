@@ -128,8 +128,6 @@ Task<Status> Server::serve(HttpExchange& exchange) {
 Task<Response> Server::respond_to(Call& call) {
   const Request& request = call.request;
   if (!is_on_) co_return not_implemented("S3 on a node without the service `files`");
-  if (context_.member.cluster.level() < objects_feature_level)
-    CO_TRY_STATUS(co_await context_.member.wait_for_level(objects_feature_level));
   if (is_health_check(request)) {
     const bool needs_majority = request.key().starts_with("health/cluster");
     if (needs_majority) CO_TRY_STATUS(co_await context_.member.metadata.barrier(context_.executor.now() + 2s));

@@ -14,7 +14,6 @@ namespace {
 Task<Result<json::object>> make_bucket(ServiceContext& context, s3::Server& server, JsonCall& call) {
   s3::Store& store = server.store();
   const std::string name = call.text("name"), directory = call.text("directory");
-  CO_TRY_STATUS(co_await context.member.wait_for_level(objects_feature_level));
   if (!s3::is_bucket_name(name))
     co_return fail(ErrorCode::invalid_argument,
                    "a bucket's name has 3 to 63 lower-case letters, digits, dots and hyphens");
@@ -49,7 +48,6 @@ Task<Result<s3::Bucket>> find_own_bucket(s3::Store& store, JsonCall& call) {
 
 /// Begins a conversion, or has this node go on with it. The command calls again until it is done.
 Task<Result<json::object>> convert_bucket(ServiceContext& context, s3::Server& server, JsonCall& call) {
-  CO_TRY_STATUS(co_await context.member.wait_for_level(flat_feature_level));
   CO_TRY(const s3::Bucket bucket, co_await find_own_bucket(server.store(), call));
   if (bucket.is_declared())
     co_return fail(ErrorCode::invalid_argument, "{} is the declared directory {}, which cannot become flat",
@@ -71,9 +69,7 @@ Task<Result<json::object>> show_buckets(ServiceContext& context, s3::Server& ser
   constexpr size_t shown_max = 100;
   const FileUser user = call.sender ? FileUser::of(*call.sender) : administrator;
   json::array buckets;
-  Result<Names::Page> page;
-  if (context.member.cluster.level() >= objects_feature_level)
-    page = co_await store.files().list(user, std::string(s3::buckets_path), "", shown_max);
+  Result<Names::Page> page = co_await store.files().list(user, std::string(s3::buckets_path), "", shown_max);
   if (!page && page.error().code == ErrorCode::not_found) page = Names::Page();
   CO_TRY_STATUS(page);
   for (const auto& [name, entry] : page->entries)

@@ -191,7 +191,6 @@ class CodingSurveys::Survey {
 
 Task<Result<std::shared_ptr<CodingSurveys::Survey>>> CodingSurveys::begin(JsonCall& call) {
   Member& member = store_.files().context().member;
-  CO_TRY_STATUS(co_await member.wait_for_level(flat_feature_level));
   std::optional<bool> wish;
   if (call.body.contains("coded")) wish = call.flag("coded");
   CO_TRY(const std::string path, co_await find_surveyed_directory(store_, call.text("path")));

@@ -127,10 +127,6 @@ class FilesRestorer {
   }
 
   Task<Status> restore_entry(SavedEntry saved) {
-    // Older nodes would not act on these.
-    if (saved.has(object_attribute::coding) || saved.has(object_attribute::encrypted) ||
-        saved.has(object_attribute::encryption) || saved.has(object_attribute::public_block))
-      CO_TRY_STATUS(co_await files_.context().member.wait_for_level(flat_feature_level));
     if (saved.needs_ownership_level())
       CO_TRY_STATUS(co_await files_.context().member.wait_for_level(s3::ownership_feature_level));
     if (replace_ && saved.has(object_attribute::lifecycle))

@@ -24,7 +24,7 @@ class ObjectLoad final : public Workload {
                        layout_names[static_cast<size_t>(layout_)], racers_);
   }
 
-  /// The clients create the bucket: in a run that upgrades the nodes, S3 begins late.
+  /// The clients create the bucket.
   void start() override {
     for (size_t client = 0; client < racers_; ++client) add_client(client, repeat([=, this] { return race(client); }));
     add_client(0, repeat([this] { return replace(0); }));

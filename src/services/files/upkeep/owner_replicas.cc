@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "services/files/upkeep/owner_replicas_replay.h"
+
 namespace asterism {
 
 static constexpr const char* owner_replicas_section = "files_replicas";
@@ -37,7 +39,7 @@ Task<Status> OwnerReplicas::raise() {
 }
 
 Result<Bytes> OwnerReplicas::apply(uint64_t, BytesView command) {
-  TRY_STATUS(member_.cluster.check_active(flat_feature_level));
+  TRY_STATUS(files::replay::check_replayed(member_.cluster));
   TRY_STATUS(member_.cluster.check_may_reassign());
   member_.cluster.raise_group_copies({std::string(command)}, replicas);
   return Bytes();
