@@ -1,4 +1,4 @@
-"""Parquet with logins and below its feature level, and how DuckDB's library is fetched and missed."""
+"""Parquet with logins, and how DuckDB's library is fetched and missed."""
 
 import os
 import pathlib
@@ -25,20 +25,6 @@ def test_files_are_read_and_written_with_a_role_s_rights(tmp_path):
                 with pytest.raises(errors.InsufficientPrivilege):
                     ann(statement)
         assert admin("TABLE t") == [(1,)]
-
-
-def test_only_a_table_needs_the_feature_level(tmp_path):
-    cluster = Cluster(tmp_path / "data", nodes=1)
-    with cluster:
-        settings = cluster.data / "n1/node.toml"
-        newest = settings.read_text()
-    shutil.rmtree(settings.parent)  # as a cluster that an earlier release has created
-    settings.parent.mkdir()
-    settings.write_text("most_feature_level = 18\n" + newest)
-    with cluster, Sql(cluster) as sql:
-        sql("COPY (SELECT 1 AS n) TO '/x.parquet'")
-        with pytest.raises(errors.FeatureNotSupported, match="feature level 19"):
-            sql("CREATE TABLE t () WITH (file = '/x.parquet')")
 
 
 def test_without_the_library_only_parquet_fails(tmp_path, monkeypatch):

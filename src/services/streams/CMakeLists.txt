@@ -5,7 +5,7 @@ pkg_check_modules(re2 REQUIRED re2)
 
 asterism_folder(streams DEPENDS command formats LIBRARIES protobuf::libprotobuf-lite PkgConfig::gmp ${PG_QUERY_ARCHIVE}
                 ${UTF8PROC_LIBRARY} ${re2_LIBRARIES} ${AVRO_LIBRARY} PkgConfig::zstd
-                COLD catalog/loops catalog/replacement database/sink_keys catalog/option_values catalog/record_sources dataflow/plan_level
+                COLD catalog/loops catalog/replacement database/sink_keys catalog/option_values catalog/record_sources catalog/migration
                      cli service simulation database/cluster_database_ddl sql/bind_copy sql/bind_definition
                      sql/bind_session sql/explain sql/bind_alter sql/catalog_functions session/defining session/system_rows
                      catalog/draft database/draft_keeper database/log_keeper functions/catalog_texts types/described_types

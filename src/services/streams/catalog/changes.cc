@@ -59,36 +59,7 @@ SqlResult<std::set<RelationId>> relations_of_schemas(const Schema& schema, const
   return contained;
 }
 
-/// Keeps each key's latest record, unless that is a tombstone. A key moves when partitions are added, and only times
-/// compare the records of two partitions.
-Plan upsert_plan(const Relation& source) {
-  const auto place = [&](TopicColumn column) {
-    return static_cast<uint32_t>(source.columns.size() - topic_columns().size() + static_cast<size_t>(column));
-  };
-  std::vector<Type> types;
-  op::Map present{.from = 2};
-  for (const Column& column : source.columns) {
-    const auto number = static_cast<uint32_t>(types.size());
-    present.outputs.push_back({.kind = Expression::Kind::column, .type = column.type, .column = number});
-    types.push_back(column.type);
-  }
-  present.conditions.push_back({.kind = Expression::Kind::negation,
-                                .type = Type::boolean,
-                                .arguments = {present.outputs[place(TopicColumn::is_tombstone)]}});
-  const op::Top latest{.from = 0,
-                       .partition = {place(TopicColumn::key_bytes), place(TopicColumn::partition)},
-                       .order = {{.column = place(TopicColumn::offset), .direction = {.descending = true}}},
-                       .limit = 1};
-  const op::Top newest{.from = 1,
-                       .partition = {place(TopicColumn::key_bytes)},
-                       .order = {{.column = place(TopicColumn::timestamp), .direction = {.descending = true}},
-                                 {.column = place(TopicColumn::partition), .direction = {.descending = true}}},
-                       .limit = 1};
-  return {.inputs = {{.relation = source.id, .only_appends = true, .needed = std::vector(types.size(), true)}},
-          .operators = {{op::Scan{}, types}, {latest, types}, {newest, types}, {std::move(present), types}}};
-}
-
-SqlResult<proto::Definition> define_table(Relation table, bool has_formats) {
+SqlResult<proto::Definition> define_table(Relation table) {
   if (table.options.empty()) {
     proto::Definition definition = definition_of(table);
     definition.set_flow(flow_of_tables);
@@ -96,7 +67,8 @@ SqlResult<proto::Definition> define_table(Relation table, bool has_formats) {
     return definition;
   }
   TRY(proto::Source source, source_of(table));
-  add_formats(has_formats, table, source);
+  source.set_reads_formats(true);
+  add_hidden_columns(source, table);
   table.kind = Relation::Kind::source;
   table.only_appends = source.is_of_changes() || (!source.upserts() && !source.has_outside() && !names_iceberg(table));
   if (!source.topic().empty())
@@ -243,8 +215,8 @@ SqlStatus add_known_sources(const KnownEntries& known, Relation& view, proto::Ca
   return {};
 }
 
-SqlResult<proto::Definition> define(const Schema& schema, Relation relation, bool has_formats, uint32_t usable_flows) {
-  if (relation.kind == Relation::Kind::table) return define_table(std::move(relation), has_formats);
+SqlResult<proto::Definition> define(const Schema& schema, Relation relation, uint32_t usable_flows) {
+  if (relation.kind == Relation::Kind::table) return define_table(std::move(relation));
   for (const Input& input : relation.plan->inputs) {
     if (schema.find(input.relation) == nullptr)
       return sql_error(sqlstate::feature_not_supported, "a view cannot read a system relation");
@@ -258,6 +230,33 @@ SqlResult<proto::Definition> define(const Schema& schema, Relation relation, boo
 }
 
 }  // namespace
+
+Plan upsert_plan(const Relation& source) {
+  const auto place = [&](TopicColumn column) {
+    return static_cast<uint32_t>(source.columns.size() - topic_columns().size() + static_cast<size_t>(column));
+  };
+  std::vector<Type> types;
+  op::Map present{.from = 2};
+  for (const Column& column : source.columns) {
+    const auto number = static_cast<uint32_t>(types.size());
+    present.outputs.push_back({.kind = Expression::Kind::column, .type = column.type, .column = number});
+    types.push_back(column.type);
+  }
+  present.conditions.push_back({.kind = Expression::Kind::negation,
+                                .type = Type::boolean,
+                                .arguments = {present.outputs[place(TopicColumn::is_tombstone)]}});
+  const op::Top latest{.from = 0,
+                       .partition = {place(TopicColumn::key_bytes), place(TopicColumn::partition)},
+                       .order = {{.column = place(TopicColumn::offset), .direction = {.descending = true}}},
+                       .limit = 1};
+  const op::Top newest{.from = 1,
+                       .partition = {place(TopicColumn::key_bytes)},
+                       .order = {{.column = place(TopicColumn::timestamp), .direction = {.descending = true}},
+                                 {.column = place(TopicColumn::partition), .direction = {.descending = true}}},
+                       .limit = 1};
+  return {.inputs = {{.relation = source.id, .only_appends = true, .needed = std::vector(types.size(), true)}},
+          .operators = {{op::Scan{}, types}, {latest, types}, {newest, types}, {std::move(present), types}}};
+}
 
 SqlResult<const Entry*> entry_of(const Schema& schema, const Relation& relation) {
   const Entry* entry = schema.find(relation.id);
@@ -274,7 +273,7 @@ std::string_view kind_name(Relation::Kind kind) {
 }
 
 SqlResult<proto::CatalogChange> plan_create(const Schema& schema, const statement::Create& create, std::string owner,
-                                            const KnownEntries& known, bool has_formats, uint32_t usable_flows) {
+                                            const KnownEntries& known, uint32_t usable_flows) {
   if (schema.find(create.relation.name) != nullptr && !create.or_replace) return name_is_taken(create.relation.name);
   if (!schema.has_namespace(schema_name(create.relation))) return no_such_schema(create.relation.schema);
   for (const auto& used : create.uses)
@@ -285,7 +284,7 @@ SqlResult<proto::CatalogChange> plan_create(const Schema& schema, const statemen
   proto::CatalogChange sources = schema.begin_change();
   TRY_STATUS(add_known_sources(known, relation, sources));
   TRY(const auto with_sources, schema.changed(sources));
-  TRY(proto::Definition definition, define(*with_sources, relation, has_formats, usable_flows));
+  TRY(proto::Definition definition, define(*with_sources, relation, usable_flows));
   proto::CatalogChange change = schema.begin_change();
   if (relation.kind == Relation::Kind::materialized_view) add_copies(*with_sources, *relation.plan, definition, change);
   for (proto::Definition& source : *sources.mutable_put()) {

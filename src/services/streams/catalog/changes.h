@@ -6,6 +6,9 @@
 
 namespace asterism::streams {
 
+/// Keeps each key's latest record, unless that is a tombstone. A key moves when partitions are added, and only times
+/// compare the records of two partitions.
+Plan upsert_plan(const Relation& source);
 /// The entry of a relation that a statement was bound to. Errors: undefined_table, if that is gone.
 SqlResult<const Entry*> entry_of(const Schema& schema, const Relation& relation);
 /// That no view reads a column which a table loses. Errors: dependent_objects_still_exist.
@@ -18,8 +21,7 @@ std::string_view kind_name(Relation::Kind kind);
 /// unnamed source for each known relation that it names. One that replaces another gets its flow: see replacement.h.
 /// Errors: duplicate_table, undefined_table, and those of the options.
 SqlResult<proto::CatalogChange> plan_create(const Schema& schema, const statement::Create& create, std::string owner,
-                                            const KnownEntries& known = {}, bool has_formats = true,
-                                            uint32_t usable_flows = first_flows);
+                                            const KnownEntries& known = {}, uint32_t usable_flows = first_flows);
 
 /// The copies for a new view, before it is in the catalog.
 struct ViewCopies {

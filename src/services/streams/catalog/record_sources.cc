@@ -135,12 +135,6 @@ SqlStatus read_csv_options(const Relation& table, proto::Source& source) {
   return {};
 }
 
-bool has_formats_option(const Relation& table) {
-  const std::initializer_list<std::string_view> names{"envelope", "time_unit", "null",    "decimal",
-                                                      "dates",    "footer",    "encoding"};
-  return std::ranges::any_of(names, [&](std::string_view name) { return table.options.contains(name); });
-}
-
 SqlResult<proto::Source::Format> topic_format(const Relation& table) {
   using proto::Source;
   return chosen<Source::Format>("the format of a topic", option(table, "format", "json"),
@@ -201,7 +195,6 @@ SqlResult<proto::Source> topic_source(const Relation& table) {
   proto::Source source;
   source.set_topic(option(table, "topic"));
   source.set_format(format);
-  source.set_reads_formats(format != proto::Source::JSON || has_formats_option(table));
   if (format == proto::Source::CSV) TRY_STATUS(read_csv_options(table, source));
   using Envelope = proto::Source::Envelope;
   TRY(const Envelope envelope, chosen<Envelope>("envelope", option(table, "envelope", "none"),
@@ -232,7 +225,6 @@ SqlResult<proto::Source> file_source(const Relation& table) {
     if (source.path().size() > 1 && source.path().ends_with('/')) source.mutable_path()->pop_back();
     return source;
   }
-  source.set_reads_formats(has_formats_option(table));
   TRY(const bool is_windows_1252,
       chosen<bool>(
           "encoding", option(table, "encoding", "utf-8"),
@@ -275,11 +267,10 @@ SqlStatus read_sink_formats(const Relation& view, proto::Sink& sink) {
   return {};
 }
 
-void add_formats(bool has_level, Relation& table, proto::Source& source) {
-  if (has_level) source.set_reads_formats(true);
+void add_hidden_columns(const proto::Source& source, Relation& table) {
   if (source.has_watermark())
     table.columns.push_back({.name = std::string(watermark_column), .type = Type::timestamptz, .is_hidden = true});
-  if (source.topic().empty() || !source.reads_formats()) return;
+  if (source.topic().empty()) return;
   const auto add = [&](std::string_view name, Type type) {
     if (!contains(table.columns, name, &Column::name) && table.columns.size() + topic_columns().size() < columns_max)
       table.columns.push_back({.name = std::string(name), .type = type, .is_hidden = true});

@@ -36,7 +36,6 @@ struct Entry {
   bool is_unnamed() const { return definition.copied_for() != 0 || is_draft(); }
   bool reads_outside() const { return definition.source().has_outside(); }
   bool reads_changes() const { return definition.source().is_of_changes(); }
-  /// From logs_feature_level on.
   bool reads_log() const {
     return definition.source().outside().service() == proto::Outside::DATABASES && !definition.source().follows_keys();
   }

@@ -1,6 +1,7 @@
 #include "services/streams/catalog/section.h"
 
 #include "front/groups/group_set_format.h"
+#include "services/streams/catalog/replay.h"
 
 namespace asterism::streams {
 
@@ -21,13 +22,12 @@ Task<Status> CatalogSection::reach(uint64_t version) {
 }
 
 Task<Status> CatalogSection::change(const proto::CatalogChange& change) {
-  CO_TRY_STATUS(co_await member_.wait_for_level(streams_feature_level));
   CO_TRY_STATUS(co_await member_.metadata.propose(section_name, change.SerializeAsString(), deadline()));
   co_return Status();
 }
 
 Result<Bytes> CatalogSection::apply(uint64_t, BytesView command) {
-  TRY_STATUS(member_.cluster.check_active(streams_feature_level));
+  TRY_STATUS(replay::check_replayed(member_.cluster));
   proto::CatalogChange change;
   TRY_STATUS(group_set::parse(command, change));
   TRY(schema_, schema_->changed(change));
@@ -36,7 +36,7 @@ Result<Bytes> CatalogSection::apply(uint64_t, BytesView command) {
 
 /// The change that makes this version of an empty one before it.
 Bytes CatalogSection::snapshot() const {
-  if (schema_->version == 0) return {};  // versions without the service can read the metadata
+  if (schema_->version == 0) return {};
   proto::CatalogChange all = schema_->begin_change();
   all.set_base_version(schema_->version - 1);
   for (const auto& [id, entry] : schema_->entries) *all.add_put() = entry->definition;

@@ -162,7 +162,6 @@ Task<SqlResult<FlowClient::Opened>> ClusterDatabase::open_held(const Requester& 
   const uint32_t flow = entries[0]->definition.flow();
   std::map<uint32_t, HeldSnapshots::Flow>& held = requester.snapshots->flows;
   for (TornNotices notices(requester, flows_.context.executor); !held.contains(flow);) {
-    CO_TRY_STATUS(co_await flows_.context.member.wait_for_level(drafts_feature_level));
     for (const Entry* entry : entries)
       if (!entry->is_table()) CO_TRY_STATUS(co_await watch_.wait(requester, schema, *entry, ViewWatch::Goal::filled));
     proto::Request::Open all;
@@ -198,10 +197,6 @@ Task<SqlResult<FlowClient::Opened>> ClusterDatabase::open_held(const Requester& 
   co_return opened;
 }
 
-bool ClusterDatabase::may_divide(const Input& input) const {
-  return input.part == Input::Part::rows && flows_.context.member.cluster.level() >= pieces_feature_level;
-}
-
 /// Sets the readers of the inputs with these numbers, which are stored in one flow.
 Task<SqlStatus> ClusterDatabase::read_flow(const Requester& requester, const Schema& schema,
                                            const std::vector<Input>& inputs, const std::vector<size_t>& numbers,
@@ -234,7 +229,7 @@ Task<SqlStatus> ClusterDatabase::read_flow(const Requester& requester, const Sch
     }
     readers[i] = stored_reader(std::move(ranges), input);
     if (k < opened.reply.stores_size()) readers[i]->relation_rows = opened.reply.stores(k).progress().rows();
-    if (is_large && may_divide(input))
+    if (is_large && input.part == Input::Part::rows)
       readers[i]->divided = std::bind_front(leader_reader, std::cref(flows_.context), std::cref(requester),
                                             schema.entries.at(input.relation), opened.cursor, open.ranges(k));
   }
@@ -271,7 +266,7 @@ Task<SqlResult<RowReaders>> ClusterDatabase::read(const Requester& requester, st
     else
       readers[i] =
           (entry->reads_outside() ? outside_reader : source_reader)(flows_.context, requester, entry, inputs[i]);
-    if (entry->reads_topic() && may_divide(inputs[i]))
+    if (entry->reads_topic() && inputs[i].part == Input::Part::rows)
       readers[i]->divided = std::bind_front(partitions_reader, std::cref(flows_.context), std::cref(requester), entry);
   }
   for (const auto& [flow, numbers] : by_flow)

@@ -38,11 +38,15 @@ class ClusterDatabase final : public Database {
   Task<SqlStatus> create_schema(const Requester& requester, statement::CreateSchema create) override;
   Task<SqlStatus> alter(const Requester& requester, statement::Alter alter) override;
   Task<SqlStatus> refresh(const Requester& requester, statement::Refresh refresh) override;
-  Task<std::shared_ptr<Draft>> begin_draft() override;
+  std::shared_ptr<Draft> begin_draft() override { return drafts_.begin(); }
   Task<SqlStatus> check_draft(const Requester& requester) override;
   Task<SqlStatus> commit_draft(const Requester& requester) override;
   std::shared_ptr<HeldSnapshots> hold_snapshots() override;
   Task<SqlResult<std::vector<RelationStatus>>> statuses(const Requester& requester) override;
+
+  /// Replaces `old`, an entry of the schema, by the result of plan_again(). It does not wait until a materialized view
+  /// is filled. Errors: those of CREATE OR REPLACE, and of cannot_migrate().
+  Task<SqlStatus> migrate(std::shared_ptr<const Schema> schema, const Entry& old, statement::Create renewed);
 
   // For the catalog of Iceberg's clients.
   iceberg::Tables& iceberg_tables() { return iceberg_; }
@@ -72,7 +76,6 @@ class ClusterDatabase final : public Database {
                                                   std::vector<const Entry*> entries, proto::Request::Open open);
   Task<SqlResult<FlowClient::Opened>> open_held(const Requester& requester, const Schema& schema,
                                                 std::vector<const Entry*> entries, proto::Request::Open open);
-  bool may_divide(const Input& input) const;
   Task<SqlStatus> read_flow(const Requester& requester, const Schema& schema, const std::vector<Input>& inputs,
                             const std::vector<size_t>& numbers, RowReaders& readers);
   Task<SqlResult<proto::CatalogChange>> change_catalog(Draft* draft, PlanChange plan);
@@ -82,6 +85,7 @@ class ClusterDatabase final : public Database {
   Task<SqlResult<proto::CatalogChange>> add_relation(const Requester& requester, const statement::Create& create);
   Task<SqlStatus> check_replacing(const Requester& requester, const Schema& schema, const Entry& old,
                                   const Relation& view);
+  Task<SqlStatus> check_same_sources(const Schema& schema, const Entry& view);
   Task<SqlStatus> acknowledge(const Requester& requester, const Entry& view);
   Task<SqlStatus> reconcile(const Requester& requester, const Entry& view);
   Task<void> wait_for_reservation(StoreId first);

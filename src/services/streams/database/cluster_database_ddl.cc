@@ -2,13 +2,11 @@
 #include "engine/base/contains.h"
 #include "engine/base/retry.h"
 #include "front/access/resource_pattern.h"
+#include "services/streams/catalog/migration.h"
 #include "services/streams/catalog/options.h"
-#include "services/streams/catalog/record_sources.h"
 #include "services/streams/catalog/replacement.h"
 #include "services/streams/database/cluster_database.h"
 #include "services/streams/database/sink_keys.h"
-#include "services/streams/dataflow/lookups.h"
-#include "services/streams/dataflow/plan_level.h"
 #include "services/streams/defects.h"
 #include "services/streams/flow/layout.h"
 #include "services/streams/flow/outbox.h"
@@ -21,8 +19,6 @@
 #include "services/streams/source/outside.h"
 #include "services/streams/source/registry_format.h"
 #include "services/streams/source/topics.h"
-#include "services/streams/sql/time_plans.h"
-#include "services/streams/types/array.h"
 
 namespace asterism::streams {
 
@@ -47,45 +43,6 @@ Task<Status> check_files(FileAccess& files, const Entry& source, const Requester
   co_return Status();
 }
 
-/// A new cluster reaches its level in a moment.
-Task<bool> reaches_level(const ServiceContext& context, FeatureLevel level) {
-  co_return (co_await context.member.wait_for_level(level, context.executor.now() + 1s)).has_value();
-}
-
-/// Whether the relation is a source, in a cluster that has the formats.
-Task<bool> gets_formats(const ServiceContext& context, const Relation& relation) {
-  if (relation.kind != Relation::Kind::table || relation.options.empty()) co_return false;
-  co_return co_await reaches_level(context, formats_feature_level);
-}
-
-/// Whether nodes below exact_views_feature_level would not understand the definition.
-bool needs_exact_views(const proto::Definition& definition) {
-  // A stored plan names its functions by their signatures.
-  const proto::Sink& sink = definition.sink();
-  return definition.copy_of() != 0 || !definition.order().empty() || definition.plan().contains("jsonb_order_") ||
-         definition.source().has_outside() || sink.has_outside() || !sink.directory().empty() || sink.has_value();
-}
-
-/// Whether nodes below analytics_feature_level would not understand the definition.
-bool needs_analytics(const proto::Definition& definition) {
-  for (const proto::Column& column : definition.columns())
-    if (is_array(static_cast<Type>(column.type()))) return true;
-  for (const char* function : {"format_type(", "pg_size_pretty(", "quote_ident(", "quote_literal(", "to_regtype("})
-    if (definition.plan().contains(function)) return true;
-  const Result<Plan> plan = decode_plan(definition.plan());
-  return plan && uses_analytics(*plan);
-}
-
-bool needs_everyday_sql(const Relation& relation) {
-  const auto is_of_time = [](const Column& column) { return element_of(column.type) == Type::time; };
-  return std::ranges::any_of(relation.columns, is_of_time) || (relation.plan && uses_everyday_sql(*relation.plan));
-}
-
-bool needs_key_formats(const proto::Definition& definition) {
-  const proto::Source& source = definition.source();
-  return source.format() == proto::Source::PROTOBUF || source.has_key_format() || has_sink_formats(definition.sink());
-}
-
 /// The registry refuses a schema that its subject's consumers could not read.
 Task<SqlStatus> register_sink_schemas(SchemaAccess& registry, proto::Definition& view) {
   CO_TRY(const auto entry, Entry::read(view));
@@ -107,8 +64,6 @@ Task<SqlResult<Relation>> complete_outside_table(const ServiceContext& context, 
   CO_TRY(const proto::Source source, source_of(table));
   CO_TRY(const auto opened, co_await open_outside(context, source.outside(), std::move(user), {}));
   CO_TRY_STATUS(take_shape(opened->shape(), table));
-  if (source.is_of_changes() || table.options.contains("transactions"))
-    CO_TRY_STATUS(co_await context.member.wait_for_level(logs_feature_level));
   if (source.is_of_changes()) CO_TRY_STATUS(add_change_columns(table));
   co_return table;
 }
@@ -192,7 +147,6 @@ Task<bool> finds_rows_in_sink(const ServiceContext& context, const Relation& vie
 
 /// That the source has the table's new columns. Gives them their origins.
 Task<SqlStatus> complete_added_columns(const ServiceContext& context, statement::Alter& alter, std::string user) {
-  CO_TRY_STATUS(co_await context.member.wait_for_level(replaced_views_feature_level));
   const size_t first = alter.relation->columns.size();
   Relation added{
       .name = alter.altered.name,
@@ -201,6 +155,22 @@ Task<SqlStatus> complete_added_columns(const ServiceContext& context, statement:
   CO_TRY(added, co_await complete_outside_table(context, std::move(added), std::move(user)));
   for (auto& [place, origin] : added.origins)
     alter.altered.origins[static_cast<uint32_t>(first + place)] = std::move(origin);
+  co_return SqlStatus();
+}
+
+/// Fails if the table's topic lacks a record between its first and last offset. A compaction may have removed it.
+Task<SqlStatus> check_no_gaps(TopicAccess& topics, const Entry& source) {
+  const std::string &owner = source.relation->owner, &topic = source.definition.source().topic();
+  CO_TRY(const auto partitions, co_await topics.offsets(owner, topic));
+  for (int32_t number = 0; const TopicAccess::Offsets& partition : partitions) {
+    for (uint64_t offset = partition.start; offset < partition.end;) {
+      CO_TRY(const TopicAccess::Records page, co_await topics.read(owner, topic, number, offset));
+      if (page.records.empty() || page.records.back().offset + 1 != offset + page.records.size())
+        co_return cannot_migrate(fmt::format("topic {} has gaps, so it may have lost records by compaction", topic));
+      offset += page.records.size();
+    }
+    ++number;
+  }
   co_return SqlStatus();
 }
 
@@ -307,10 +277,7 @@ Task<SqlStatus> ClusterDatabase::check_outside(const Requester& requester, const
   if (definition.sink().has_outside()) CO_TRY_STATUS(co_await open_outside_sink(flows_.context, definition));
   if (definition.source().path().empty()) co_return SqlStatus();
   CO_TRY(const auto source, Entry::read(definition));
-  if (source->reads_parquet()) {
-    CO_TRY_STATUS(co_await flows_.context.member.wait_for_level(parquet_feature_level));
-    co_return co_await parquet_.check_table(*source);
-  }
+  if (source->reads_parquet()) co_return co_await parquet_.check_table(*source);
   co_return co_await check_files(*neighbours.files, *source, &requester);
 }
 
@@ -318,7 +285,6 @@ Task<SqlStatus> ClusterDatabase::check_outside(const Requester& requester, const
 Task<SqlStatus> ClusterDatabase::complete_sink(const Requester& requester, proto::Definition& view) {
   const ServiceContext& context = flows_.context;
   proto::Sink& sink = *view.mutable_sink();
-  const bool is_level = context.member.cluster.level() >= feeds_feature_level;
   if (!sink.iceberg().empty()) CO_TRY_STATUS(complete_iceberg_sink(requester, view));
   if (sink.has_outside() || !sink.directory().empty() || !sink.iceberg().empty())
     sink.set_writer(context.random.next() | 1);
@@ -329,15 +295,13 @@ Task<SqlStatus> ClusterDatabase::complete_sink(const Requester& requester, proto
     CO_TRY(fit, co_await fit_outside_sink(context, *entry));
   } else if (!sink.cql_table().empty()) {
     CO_TRY(CqlFit cql, co_await check_cql_table(*context.neighbours.tables, view));
-    if (is_level) sink.mutable_cql_converted()->Add(cql.converted.begin(), cql.converted.end());
+    sink.mutable_cql_converted()->Add(cql.converted.begin(), cql.converted.end());
     fit.key_forms = std::move(cql.key_forms);
   }
   if (fit.obstacle) co_return std::unexpected(std::move(*fit.obstacle));
-  if (context.member.cluster.level() >= sink_forms_feature_level) fit.apply_to(sink);
-  if (const std::string warning = fit.warning_for(sink); !warning.empty())
-    fit.doubt = fmt::format("view {}: {} at feature level {}", view.name(), warning, sink_forms_feature_level);
+  fit.apply_to(sink);
   if (!fit.doubt.empty()) requester.notify(SqlError(sqlstate::warning, fit.doubt));
-  sink.set_has_key_index(is_level && needs_key_index(view));
+  sink.set_has_key_index(needs_key_index(view));
   co_return SqlStatus();
 }
 
@@ -355,26 +319,11 @@ Task<PlannedChange> ClusterDatabase::prepare_create(const Requester& requester, 
     co_return sql_error(sqlstate::undefined_table, "relation \"{}\" was dropped meanwhile", create.relation.name);
   const Entry* replaced = create.or_replace ? schema.find(create.relation.name) : nullptr;
   if (replaced != nullptr) CO_TRY_STATUS(co_await check_replacing(requester, schema, *replaced, create.relation));
-  const bool has_formats = co_await gets_formats(flows_.context, create.relation);
+  // A migration passes the owner of the stored view.
+  std::string owner = create.relation.owner.empty() ? user_of(requester) : create.relation.owner;
   CO_TRY(proto::CatalogChange change,
-         plan_create(schema, create, user_of(requester), known_.by_id(), has_formats, flows_.usable_count()));
+         plan_create(schema, create, std::move(owner), known_.by_id(), flows_.usable_count()));
   proto::Definition& definition = *change.mutable_put()->rbegin();
-  if (std::ranges::any_of(change.put(), needs_exact_views))
-    CO_TRY_STATUS(co_await flows_.context.member.wait_for_level(exact_views_feature_level));
-  if (std::ranges::any_of(change.put(), needs_analytics))
-    CO_TRY_STATUS(co_await flows_.context.member.wait_for_level(analytics_feature_level));
-  if (definition.source().has_watermark() || (create.relation.plan && sql::uses_time(*create.relation.plan)))
-    CO_TRY_STATUS(co_await flows_.context.member.wait_for_level(time_feature_level));
-  if (create.relation.plan && !lookup_inputs_of(*create.relation.plan).empty())
-    CO_TRY_STATUS(co_await flows_.context.member.wait_for_level(lookups_feature_level));
-  if (needs_everyday_sql(create.relation))
-    CO_TRY_STATUS(co_await flows_.context.member.wait_for_level(everyday_sql_feature_level));
-  if (definition.sink().skips_filling())
-    CO_TRY_STATUS(co_await flows_.context.member.wait_for_level(replaced_views_feature_level));
-  if (definition.source().reads_formats())
-    CO_TRY_STATUS(co_await flows_.context.member.wait_for_level(formats_feature_level));
-  if (needs_key_formats(definition))
-    CO_TRY_STATUS(co_await flows_.context.member.wait_for_level(key_formats_feature_level));
   CO_TRY_STATUS(co_await check_followed(flows_.context, schema, change));
   if (definition.has_sink()) CO_TRY_STATUS(co_await complete_sink(requester, definition));
   CO_TRY_STATUS(co_await check_outside(requester, definition));
@@ -390,7 +339,6 @@ Task<SqlStatus> ClusterDatabase::check_replacing(const Requester& requester, con
                                                  const Relation& view) {
   CO_TRY_STATUS(check(requester, Permission::drop, *old.relation));
   CO_TRY_STATUS(check_replacement(schema, old, view));
-  CO_TRY_STATUS(co_await flows_.context.member.wait_for_level(replaced_views_feature_level));
   if (old.relation->only_appends) {
     requester.notify(
         SqlError(sqlstate::notice, fmt::format("view {} keeps its rows; the new query gets later records", view.name)));
@@ -425,6 +373,31 @@ Task<PlannedChange> ClusterDatabase::add_relation(const Requester& requester, co
     if (!written && written.error().state != sqlstate::serialization_failure) CO_TRY_STATUS(written);
     copies.are_written = written.has_value();
   }
+}
+
+/// Checks that the view would be filled again from the same data. check_replacing() covers expired records.
+Task<SqlStatus> ClusterDatabase::check_same_sources(const Schema& schema, const Entry& view) {
+  CO_TRY(const std::vector<RelationId> outdated, co_await watch_.outdated(schema, view));
+  if (!outdated.empty()) co_return cannot_migrate("it has failed, or its files have changed");
+  for (const Input& input : view.relation->plan->inputs) {
+    const Entry& source = *schema.find(input.relation);
+    // A table that upserts needs only the records that a compaction keeps.
+    if (source.reads_topic() && !source.definition.source().upserts())
+      CO_TRY_STATUS(co_await check_no_gaps(*flows_.context.neighbours.topics, source));
+  }
+  co_return SqlStatus();
+}
+
+Task<SqlStatus> ClusterDatabase::migrate(SchemaPtr schema, const Entry& old, statement::Create renewed) {
+  if (old.relation->kind != Relation::Kind::materialized_view) {
+    const auto plan = [&](const Schema& latest) { return finished(plan_in_place(latest, old, renewed.relation)); };
+    CO_TRY_STATUS(co_await change_catalog(nullptr, plan));
+    co_return SqlStatus();
+  }
+  if (!old.relation->only_appends) CO_TRY_STATUS(co_await check_same_sources(*schema, old));
+  const Requester node{.role = std::nullopt, .notify = [](const SqlError&) {}};
+  CO_TRY_STATUS(co_await add_relation(node, renewed));
+  co_return SqlStatus();
 }
 
 /// Waits some time for the end of another statement's reservation, which may be abandoned.
@@ -540,7 +513,6 @@ Task<SqlStatus> ClusterDatabase::create_schema(const Requester& requester, state
     co_return SqlStatus();
   }
   CO_TRY_STATUS(check_may_create(requester, create.name));
-  CO_TRY_STATUS(co_await flows_.context.member.wait_for_level(drafts_feature_level));
   const auto plan = [&](const Schema& schema) {
     return finished(plan_create_schema(schema, create, user_of(requester)));
   };
@@ -596,20 +568,12 @@ Task<PlannedChange> ClusterDatabase::drop_definitions(const Requester& requester
 Task<SqlStatus> ClusterDatabase::alter(const Requester& requester, statement::Alter alter) {
   CO_TRY_STATUS(check(requester, Permission::alter, *alter.relation));
   if (alter.altered.name != alter.relation->name) CO_TRY_STATUS(check_may_create(requester, alter.altered.name));
-  if (!alter.is_move) CO_TRY_STATUS(co_await flows_.context.member.wait_for_level(drafts_feature_level));
-  if (needs_everyday_sql(alter.altered))
-    CO_TRY_STATUS(co_await flows_.context.member.wait_for_level(everyday_sql_feature_level));
   if (alter.relation->kind == Relation::Kind::source && alter.altered.columns.size() > alter.relation->columns.size())
     CO_TRY_STATUS(co_await complete_added_columns(flows_.context, alter, user_of(requester)));
   if (!alter.parameters.empty()) CO_TRY_STATUS(co_await set_iceberg_parameters(requester, alter));
   const auto plan = [&](const Schema& schema) { return finished(plan_alter(schema, alter)); };
   CO_TRY_STATUS(co_await change_catalog(requester.draft.get(), plan));
   co_return SqlStatus();
-}
-
-Task<std::shared_ptr<Draft>> ClusterDatabase::begin_draft() {
-  const bool has_level = co_await reaches_level(flows_.context, drafts_feature_level);
-  co_return has_level ? drafts_.begin() : nullptr;
 }
 
 Task<SqlStatus> ClusterDatabase::check_draft(const Requester& requester) {
@@ -632,7 +596,6 @@ Task<SqlStatus> ClusterDatabase::commit_draft(const Requester& requester) {
 Task<SqlStatus> ClusterDatabase::reconcile(const Requester& requester, const Entry& view) {
   constexpr int reconcile_attempts_max = 5;
   CO_TRY_STATUS(check(requester, Permission::alter, *view.relation));
-  CO_TRY_STATUS(co_await flows_.context.member.wait_for_level(replaced_views_feature_level));
   for (int attempt = 1;; ++attempt) {
     CO_TRY_STATUS(co_await wait_for_view(requester, view.relation->id, ViewWatch::Goal::present));
     const SqlResult<uint64_t> left = co_await reconcile_sink(flows_.context, client_, view);
@@ -647,7 +610,6 @@ Task<SqlStatus> ClusterDatabase::reconcile(const Requester& requester, const Ent
 
 Task<SqlStatus> ClusterDatabase::acknowledge(const Requester& requester, const Entry& view) {
   CO_TRY_STATUS(check(requester, Permission::alter, *view.relation));
-  CO_TRY_STATUS(co_await flows_.context.member.wait_for_level(logs_feature_level));
   proto::Write write;
   write.set_acknowledged_store(view.definition.store());
   co_return co_await client_.write(view.definition.flow(), std::move(write));

@@ -55,7 +55,6 @@ void ClusterDatabase::stop() {
 Task<SqlStatus> ClusterDatabase::create_iceberg(const Requester& requester, statement::Create create) {
   CO_TRY_STATUS(source_of(create.relation));
   CO_TRY(const boost::json::object request, iceberg::request_to_create(create.relation));
-  CO_TRY_STATUS(co_await flows_.context.member.wait_for_level(iceberg_feature_level));
   const iceberg::Home home = iceberg_.new_home(user_of(requester), create.relation.name);
   CO_TRY(iceberg::Metadata metadata,
          iceberg::new_metadata(request, home.folder, iceberg_.new_uuid(), iceberg_.now_ms()));

@@ -138,9 +138,8 @@ class Database {
   /// Completes when the view has read all that its sources hold now.
   virtual Task<SqlStatus> refresh(const Requester& requester, statement::Refresh refresh) = 0;
 
-  /// For Requester::draft. Its relations are dropped when it is destroyed without a commit. Null below
-  /// drafts_feature_level.
-  virtual Task<std::shared_ptr<Draft>> begin_draft() = 0;
+  /// For Requester::draft. Its relations are dropped when it is destroyed without a commit.
+  virtual std::shared_ptr<Draft> begin_draft() = 0;
   /// Errors of both: those of Draft::over().
   virtual Task<SqlStatus> check_draft(const Requester& requester) = 0;
   virtual Task<SqlStatus> commit_draft(const Requester& requester) = 0;

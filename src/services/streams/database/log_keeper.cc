@@ -56,7 +56,7 @@ Task<void> LogKeeper::run(ChangeLogs& logs) {
     while (is_idle()) co_await member.news.wait();
     const Instant began = tasks_.executor().now();
     pause = log_keeping_round;
-    if (member.metadata.leader() != flows_.context.self || member.cluster.level() < logs_feature_level) {
+    if (member.metadata.leader() != flows_.context.self) {
       swept_for.reset();
       continue;
     }

@@ -13,7 +13,6 @@ Flows::Flows(const ServiceContext& of)
               .folder = "streams",
               .groups = first_flows,
               .rpc_method = flow_groups_rpc,
-              .level = streams_feature_level,
               .further = flow_count - first_flows},
              [this](const GroupMachine::Context& group) {
                return std::make_shared<FlowMachine>(group, [this, flow = group.number] {
@@ -47,7 +46,6 @@ NodeId Flows::leader(uint32_t flow) const {
 
 uint32_t Flows::usable_count() const {
   const ClusterState& cluster = context.member.cluster;
-  if (cluster.level() < group_set::splits_feature_level) return first_flows;
   return std::min(group_set::Splits{.roots = first_flows}.count_for(cluster.nodes().size()), flow_count);
 }
 

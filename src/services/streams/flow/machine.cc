@@ -109,7 +109,6 @@ Status FlowMachine::take_sent(const proto::Command::Sent& sent) {
   proto::SinkState before;
   TRY(const bool exists, group_set::read_record(map(), layout::sink(sent.store()), before));
   if (!exists || before.revision() + 1 != sent.state().revision()) return has_moved_on();
-  // Below feature level 18 no command passes several.
   for (uint64_t entry = before.next_entry(); entry < sent.state().next_entry(); ++entry)
     TRY_STATUS(map().write(layout::outgoing(sent.store(), entry), std::nullopt));
   return map().write(layout::sink(sent.store()), sent.state().SerializeAsString());

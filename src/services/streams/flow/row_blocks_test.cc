@@ -35,6 +35,12 @@ struct CopyingFlow : TestFlow {
     append_key(static_cast<int64_t>(number), key);
     return key;
   }
+  /// A view that does not only append stores single rows, as all views of old stores did.
+  void write_blocks(bool is_wanted) {
+    proto::CatalogChange change = schema->begin_change();
+    (*change.add_put() = entry("copy").definition).set_only_appends(is_wanted);
+    schema = *schema->changed(change);
+  }
   void forget_spans() {
     proto::Progress without = progress("copy");
     without.clear_row_spans();
@@ -70,11 +76,11 @@ struct CopyingFlow : TestFlow {
   SeekCounter counter{map};  // of the latest unpacked()
 };
 
-/// One flow writes blocks in most steps, as after an upgrade, and the other never does.
+/// One flow writes blocks in most steps, and the other never does.
 void compare_with_single_rows(uint32_t seed) {
   std::mt19937 random(seed);
   CopyingFlow packed, single;
-  single.writes_blocks = false;
+  single.write_blocks(false);
   for (int round = 0; round < 25; ++round) {
     const size_t first = random() % 3000;
     const size_t spread = size_t{1} << random() % 12;
@@ -84,7 +90,7 @@ void compare_with_single_rows(uint32_t seed) {
       packed.add(number, pad_bytes);
       single.add(number, pad_bytes);
     }
-    packed.writes_blocks = round > 2 && random() % 8 != 0;
+    packed.write_blocks(round > 2 && random() % 8 != 0);
     if (seed % 3 == 0 && round == 12) packed.forget_spans();
     packed.settle();
     single.settle();

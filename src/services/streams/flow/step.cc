@@ -39,8 +39,6 @@ SqlResult<StepResult> try_step(const StepOrder& order, const std::optional<SqlEr
   for (const auto& [id, view] : state.views)
     if (view.progress.is_torn() || !view.progress.is_filled()) result.unreadable.insert(view.store());
   TRY(result.published, state.finish({.now = order.now,
-                                      .writes_blocks = order.writes_blocks,
-                                      .holds_output = order.holds_output,
                                       .releases_output = order.writes.empty() && !order.lacks_disk,
                                       .awaiting_pass = order.news.awaiting_pass}));
   result.parts = state.overlay.parts(order.part_bytes);
@@ -53,7 +51,7 @@ SqlResult<StepResult> compute_step(StepOrder order, const OrderedMap& snapshot) 
   constexpr size_t wave_shrinks_by = 16;
   std::optional<SqlError> refusal;  // of the one write
   StepLimits limits = wave_limits;
-  if (order.writes_tags) limits.tagged_changes_min = tagged_wave_rows_min;
+  limits.tagged_changes_min = tagged_wave_rows_min;
   while (true) {
     StepState state(*order.schema, order.flow, snapshot, order.progress, limits, order.defects);
     SqlResult<StepResult> result = try_step(order, refusal, state);

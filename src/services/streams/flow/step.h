@@ -71,12 +71,6 @@ struct StepOrder {
   Writers writers{};
   /// Then it only deletes: it fills no view, and refuses writes that add rows.
   bool lacks_disk = false;
-  /// Every node can read blocks of rows.
-  bool writes_blocks = false;
-  /// Every node can read the tagged rows of joins.
-  bool writes_tags = false;
-  /// Every node knows held output.
-  bool holds_output = false;
   /// Rows in one wave: fewer after a wave has passed a limit.
   size_t wave_rows = wave_rows_max;
   size_t part_bytes = step_part_bytes;

@@ -253,7 +253,7 @@ Status StepState::write_output(Stored& view, const SortedWeights& changes, const
     return fill_outbox_in_order(*view.entry, {view.appended.begin(), view.appended.end()}, finishing.now, progress,
                                 overlay);
   // Each row of a view that only appends is final. Such rows wait in the outbox, where they keep their order.
-  if (view.is_partial && finishing.holds_output && !view.entry->relation->only_appends) progress.set_is_holding(true);
+  if (view.is_partial && !view.entry->relation->only_appends) progress.set_is_holding(true);
   const bool holds_changes = progress.is_holding();
   HeldOutput held(*view.entry, progress, overlay);
   if (holds_changes) TRY_STATUS(held.hold(changes));
@@ -274,7 +274,7 @@ SqlStatus StepState::finish_view(Stored& view, const Finishing& finishing) {
   TRY(const int64_t errors, total_after(view.progress.errors(), error_changes));
   view.progress.set_rows(rows);
   view.progress.set_errors(errors);
-  if (finishing.writes_blocks && view.entry->relation->only_appends)
+  if (view.entry->relation->only_appends)
     TRY_STATUS(store_appended(view, changes));
   else
     TRY_STATUS(store_single(view, changes));

@@ -62,8 +62,6 @@ class StepState {
   /// As in StepOrder.
   struct Finishing {
     WallTime now;
-    bool writes_blocks = false;
-    bool holds_output = false;
     bool releases_output = false;  // a step of writes does not
     std::set<StoreId> awaiting_pass{};
   };

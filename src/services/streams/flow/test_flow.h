@@ -161,7 +161,6 @@ class TestFlow : public TestSchema {
   WallTime now{};
   bool trusts_now = true;
   bool lacks_disk = false;
-  bool writes_blocks = true;
   size_t piece_rows = 0;  // unless it is 0, pages are summarized
   size_t summarized_records = 0, summary_bytes = 0;
   Defects defects;
@@ -181,9 +180,6 @@ class TestFlow : public TestSchema {
             .news = {.awaiting_pass = awaiting_pass},
             .writers = writers,
             .lacks_disk = lacks_disk,
-            .writes_blocks = writes_blocks,
-            .writes_tags = true,
-            .holds_output = true,
             .wave_rows = latest.wave_rows};
   }
 

@@ -44,10 +44,7 @@ std::vector<TopicAccess::Numbered> number_batches(const TopicAccess& topics, con
   return batches;
 }
 
-uint32_t shunned_nodes(const Flows& flows) {
-  const Member& member = flows.context.member;
-  return member.cluster.level() >= sink_forms_feature_level ? static_cast<uint32_t>(member.rpc.shunned().size()) : 0;
-}
+uint32_t shunned_nodes(const Flows& flows) { return static_cast<uint32_t>(flows.context.member.rpc.shunned().size()); }
 
 void pass_entry(const proto::Outgoing& entry, proto::SinkState& state) {
   state.set_next_entry(state.next_entry() + 1);

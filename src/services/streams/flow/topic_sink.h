@@ -13,7 +13,7 @@ Task<Status> begin_producer(Flows& flows, const Entry& view, proto::SinkState& s
 /// One batch for each partition that gets records. Raises the state's sequences. The entry is in the sink's formats.
 std::vector<TopicAccess::Numbered> number_batches(const TopicAccess& topics, const proto::Outgoing& entry,
                                                   proto::SinkState& state);
-/// The number of nodes that rescues have given up; 0 below the feature level at which sinks store it.
+/// The number of nodes that rescues have given up.
 uint32_t shunned_nodes(const Flows& flows);
 /// A rescue may take back the flow, the sink or both, each to another moment. The numbers of the records no longer
 /// agree then, so a sink gets another writer after each rescue.

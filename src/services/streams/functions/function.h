@@ -54,7 +54,6 @@ struct Function {
   bool is_strict = true;  // a null argument yields null, and the body is not called
   bool may_fail = true;
   Body body = nullptr;
-  bool needs_level_19 = false;  // earlier releases lack it
 
   /// What stored plans name it by: "+(int4,int4)int4".
   std::string signature() const;

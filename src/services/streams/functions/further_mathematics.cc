@@ -86,8 +86,7 @@ void add_further_mathematics(Registry& registry) {
                            .result = int4,
                            .is_strict = false,
                            .may_fail = false,
-                           .body = count_nulls,
-                           .needs_level_19 = true});
+                           .body = count_nulls});
 }
 
 }  // namespace asterism::streams

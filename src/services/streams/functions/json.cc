@@ -325,7 +325,7 @@ SqlResult<Value> json_extreme(const Function& self, Arguments in) {
 }
 
 /// The binder calls these in the place of the comparisons of jsonb. Those compare the text, and stay as they are
-/// because the state of views with earlier plans depends on them.
+/// for the stored views that cannot be migrated: see catalog/migration.h.
 void add_json_order(Registry& registry) {
   using enum Type;
   registry.add_total("jsonb_order_key", {jsonb}, bytea, json_order_key);

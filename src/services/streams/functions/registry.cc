@@ -38,8 +38,6 @@ Registry::Registry() {
   add_catalog_texts(*this);
   add_time_of_day(*this);
   add_arrays(*this);
-
-  const size_t older_count = functions_.size();
   add_further_mathematics(*this);
   add_statistics(*this);
   add_further_strings(*this);
@@ -48,7 +46,6 @@ Registry::Registry() {
   add_interval_to_char(*this);
   add_overlaps(*this);
   add_json_edits(*this);
-  for (size_t i = older_count; i < functions_.size(); ++i) functions_[i].needs_level_19 = true;
 }
 
 const Registry& Registry::get() {
@@ -127,8 +124,7 @@ const Function& key_bit_function() {
       .parameters = {Type::int8, Type::bytea},
       .result = Type::boolean,
       .may_fail = false,
-      .body = [](const Function&, Arguments in) -> SqlResult<Value> { return has_key_bit(in.integer(0), in.text(1)); },
-      .needs_level_19 = true};
+      .body = [](const Function&, Arguments in) -> SqlResult<Value> { return has_key_bit(in.integer(0), in.text(1)); }};
   return *function;
 }
 

@@ -113,7 +113,6 @@ void add_statistics(Registry& registry);
 void add_further_strings(Registry& registry);
 void add_number_to_char(Registry& registry);
 void add_json_edits(Registry& registry);
-/// These are beside their older relatives.
 void add_regular_searches(Registry& registry);
 void add_interval_to_char(Registry& registry);
 void add_overlaps(Registry& registry);

@@ -13,8 +13,8 @@ const std::string* constant_text_of(const Expression& argument) {
   return argument.kind == Expression::Kind::constant ? std::get_if<std::string>(&argument.value) : nullptr;
 }
 
-/// Whether the call may meet the name of a zone, or a pattern that to_char refuses. Also for functions that the
-/// release without zones lacks, so that views with them wait for the same feature level.
+/// Whether the call may meet the name of a zone, or a pattern that to_char refuses. Also for functions that
+/// exist only with a zone.
 bool needs_zone_even_in_utc(const Expression& call) {
   const std::string_view name = call.function->name;
   const std::vector<Expression>& arguments = call.arguments;

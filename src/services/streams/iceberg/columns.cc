@@ -300,7 +300,6 @@ parquet::wire::Job scan_of(const Entry& table, const Metadata& metadata, Reading
     if (!fields.contains(id)) continue;
     const std::optional<Value> absent = value_where_absent(column, *fields.at(id));
     if (absent && is_null(*absent)) continue;
-    // A node of an earlier release ignores the default. It then fails, and does not yield null.
     sent.set_must_be_there(true);
     if (absent) append_row({*absent}, *sent.mutable_initial_default());
   }

@@ -18,8 +18,7 @@ std::vector<FeedWork> FeedWatch::offer(const Schema& schema, const AllProgress& 
     logs_.clear();
   }
 
-  ChangeLogs* const logs =
-      flows_.context.member.cluster.level() >= logs_feature_level ? change_logs_of(flows_.context) : nullptr;
+  ChangeLogs* const logs = change_logs_of(flows_.context);
   std::map<Name, std::vector<FollowedInput>> wanted;
   std::map<std::string, std::vector<FollowedInput>> logged;
   for (const Entry* view : views_of(schema, flow_)) {

@@ -39,12 +39,6 @@ void read_clock(const Clock& clock, StepOrder& order) {
   order.trusts_now = clock.is_trusted();
 }
 
-void allow_formats(FeatureLevel level, StepOrder& order) {
-  order.writes_blocks = level >= row_blocks_feature_level;
-  order.writes_tags = level >= join_tags_feature_level;
-  order.holds_output = level >= held_output_feature_level;
-}
-
 }  // namespace
 
 FlowRunner::FlowRunner(Flows& flows, Cursors& cursors, uint32_t flow)
@@ -182,7 +176,6 @@ Task<SqlStatus> FlowRunner::take_step(bool takes_writes) {
                   .version = head.version(),
                   .defects = context.defects,
                   .wave_rows = wave_rows_};
-  allow_formats(context.member.cluster.level(), order);
   CO_TRY(order.progress, read_progress(flows_.replica(flow_)->state()));
   fit_to_revisions(order);
   order.lacks_disk = lacks_disk_ = flows_.room.is_lacking();

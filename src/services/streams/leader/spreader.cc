@@ -42,7 +42,7 @@ bool Spreader::is_worth_spreading(const Backlog& backlog) const {
   const auto& [id, offset] = backlog.place;
   const uint64_t least = *context.settings.number(spread_backlog);
   if (least == 0 || backlog.until - offset < least || local_until_.contains(id)) return false;
-  return context.member.cluster.nodes().size() > 1 && context.member.cluster.level() >= spread_feature_level;
+  return context.member.cluster.nodes().size() > 1;
 }
 
 /// In a large cluster, the leaders of all partitions take turns with the pages of this node's own.

@@ -9,7 +9,7 @@
 
 namespace asterism::streams::parquet {
 
-/// It takes a wire::Request. From parquet_feature_level on.
+/// It takes a wire::Request.
 inline constexpr RpcMethod scan_rpc = 1002;
 
 /// Yields a row list, which is empty at the end.

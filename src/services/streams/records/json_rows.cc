@@ -123,7 +123,7 @@ class RowBuilder {
         width_(columns_.size() + further_columns),
         forms_(std::move(forms)),
         index_(columns_) {
-    forms_.times.resize(columns_.size());
+    forms_.times.resize(columns_.size(), TimeCount::unstated);
     ASSERT(needed.size() == columns_.size());
     for (const bool is_needed : needed) slots_.push_back({.is_needed = is_needed});
   }

@@ -9,7 +9,7 @@ namespace asterism::streams {
 
 /// What a record does not say of its values.
 struct JsonForms {
-  std::vector<TimeCount> times{};  // by column; missing ones are unchecked
+  std::vector<TimeCount> times{};  // by column; missing ones are unstated
   bool has_base64 = false;         // in strings for bytea that do not begin with \x
 };
 

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "services/streams/records/fields.h"
+#include "services/streams/records/written_fields.h"
 #include "services/streams/types/test_values.h"
 
 namespace asterism::streams {
@@ -43,7 +43,9 @@ TEST(JsonRowReader, ConvertsMembersAndAgreesOnBadRecords) {
       {R"({"n":3000000000})", R"(column "n": value "3000000000" is out of range for type integer)"},
       {R"({"n":[1]})", R"(column "n": a JSON array does not fit type integer)"},
       {R"({"price":true})", R"(column "price": a JSON boolean does not fit type numeric)"},
-      {R"({"datetime":1700000000123456789})", R"(column "datetime": timestamp out of range)"},
+      {R"({"datetime":1700000000123456789})",
+       R"(column "datetime": 1700000000123456789 milliseconds are outside the years 1 to 9999; )"
+       "give the table a time_unit, such as 'microseconds'"},
       {R"({"code":"abc"})", R"(column "code": value too long for type character varying(2))"},
       {R"({"note":"\u0000"})", R"(column "note": invalid byte sequence for encoding "UTF8": 0x00)"},
       {"[{}]", "the record is not a JSON object"},
@@ -90,13 +92,13 @@ TEST(TextFields, AreParsedAndChecked) {
   const Columns columns{{.name = "n", .type = Type::int4, .not_null = true},
                         {.name = "price", .type = Type::numeric, .limit = TypeLimit{.length = 4, .scale = 2}}};
   const auto read = [&](std::initializer_list<std::optional<std::string_view>> fields) {
-    return described(columns, read_text_fields(columns, fields));
+    return described(columns,
+                     read_written_fields(columns, {.times = {TimeCount::unstated, TimeCount::unstated}}, fields));
   };
   EXPECT_EQ(read({"1", "2.5"}), "n=1 price=2.50");
   EXPECT_EQ(read({"1", std::nullopt}), "n=1");
   EXPECT_EQ(read({"1", "100"}), "column \"price\": numeric field overflow");
   EXPECT_EQ(read({std::nullopt, "1"}), "null value in column \"n\" violates not-null constraint");
-  EXPECT_EQ(read({"1"}), "missing data for column \"price\"");
 }
 
 }  // namespace

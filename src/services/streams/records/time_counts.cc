@@ -16,13 +16,13 @@ Numeric microseconds_of(TimeCount count) {
   return Numeric(count == TimeCount::microseconds ? 1 : 1000);
 }
 
-SqlStatus check_milliseconds(TimeCount count, const Numeric& number) {
+SqlStatus check_milliseconds(const Numeric& number) {
   if (number.scale() > 0 && number.trimmed().scale() > 0)
     return sql_error(sqlstate::invalid_text_representation,
                      "{:.40} is no whole number of milliseconds; give the table time_unit = 'seconds'",
                      number.to_string());
   const int64_t ms = number.to_int64().value_or(INT64_MAX);
-  if (count == TimeCount::unchecked || (ms >= first_plausible_ms && ms < plausible_end_ms)) return {};
+  if (ms >= first_plausible_ms && ms < plausible_end_ms) return {};
   return sql_error(
       sqlstate::datetime_field_overflow,
       "{:.40} milliseconds are outside the years 1 to 9999; give the table a time_unit, such as 'microseconds'",
@@ -32,7 +32,7 @@ SqlStatus check_milliseconds(TimeCount count, const Numeric& number) {
 }  // namespace
 
 SqlResult<Value> time_of_count(Type type, TimeCount count, const Numeric& number) {
-  if (!is_stated(count)) TRY_STATUS(check_milliseconds(count, number));
+  if (!is_stated(count)) TRY_STATUS(check_milliseconds(number));
   const std::optional<int64_t> us = (number * microseconds_of(count)).rounded(0, Rounding::floor).to_int64();
   if (!us) return sql_error(sqlstate::datetime_field_overflow, "timestamp out of range");
   TRY(const int64_t time, checked_timestamp(Int128{*us} + unix_epoch_timestamp));

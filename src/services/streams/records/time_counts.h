@@ -7,8 +7,7 @@ namespace asterism::streams {
 
 /// The numbers are stored.
 enum class TimeCount : uint8_t {
-  unchecked = 0,  // whole milliseconds, in tables from below feature level 18
-  unstated = 1,   // the same, of the years 1 to 9999: others were meant in another unit
+  unstated = 1,  // whole milliseconds of the years 1 to 9999: other numbers were meant in another unit
   days = 2,
   seconds = 3,
   milliseconds = 4,

@@ -37,7 +37,8 @@ struct FieldForms {
 using TextFields = std::vector<std::optional<std::string_view>>;
 
 SqlResult<Value> parse_written(Type type, TimeCount count, const FieldForms& forms, std::string_view text);
-/// As read_text_fields(), for one field of each column.
+/// Parses one field for each column; an absent field is null. Errors: not_null_violation, and those of parse_written()
+/// and fit(). The messages name the column.
 SqlResult<Row> read_written_fields(const Columns& columns, const FieldForms& forms, const TextFields& fields);
 
 }  // namespace asterism::streams

@@ -62,7 +62,6 @@ Task<RestAnswer> run_rest_operation(const RestOperation& operation, RestCall& ca
     };
     CO_TRY(call.body, co_await call.compute(std::move(job)));
   }
-  CO_TRY_STATUS(co_await call.context.member.wait_for_level(iceberg_feature_level));
   CO_TRY_STATUS(co_await call.database.sync());
   if (operation.audited_as.empty()) co_return co_await operation.serve(call);
   AuditedAct act(call.context.audit, role_name(call.requester.role), call.request.from,

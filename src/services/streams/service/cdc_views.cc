@@ -50,8 +50,7 @@ Task<void> CdcViews::run() {
   constexpr Duration filling_patience = 2s, charge_look = 200ms;
   Member& member = flows_.context.member;
   const auto is_in_charge = [&] {
-    return member.metadata.leader() == flows_.context.self && member.cluster.level() >= feeds_feature_level &&
-           !backup_.has_open_restore();
+    return member.metadata.leader() == flows_.context.self && !backup_.has_open_restore();
   };
   for (Backoff pauses(100ms, 60s);;) {
     while (statements_due().empty()) {

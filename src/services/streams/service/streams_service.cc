@@ -12,6 +12,7 @@
 #include "services/streams/postgres/server.h"
 #include "services/streams/rest_catalog/server.h"
 #include "services/streams/service/cdc_views.h"
+#include "services/streams/service/migrator.h"
 #include "services/streams/service/routes.h"
 #include "services/streams/simulation/workload.h"
 
@@ -34,6 +35,7 @@ class StreamsService final : public Service, public UserPrograms {
     database_.start([this] { return backup_.has_open_restore(); });
     leaders_.start();
     cdc_.start();
+    migrator_.start();
     log_keeper_.start();
     if (hints_ != nullptr) hints_->find_hint = [this](std::string_view relation) { return hint_for(relation); };
   }
@@ -41,6 +43,7 @@ class StreamsService final : public Service, public UserPrograms {
   void stop() override {
     if (hints_ != nullptr) hints_->find_hint = nullptr;
     log_keeper_.stop();
+    migrator_.stop();
     cdc_.stop();
     server_.stop();
     rest_catalog_.stop();
@@ -126,6 +129,7 @@ class StreamsService final : public Service, public UserPrograms {
   PostgresServer server_{context_, database_};
   iceberg::RestCatalog rest_catalog_{context_, database_};
   CdcViews cdc_{flows_, backup_, server_.sessions()};
+  Migrator migrator_{flows_, database_, backup_, server_.sessions()};
 };
 
 }  // namespace

@@ -81,11 +81,7 @@ Task<SqlStatus> Session::define(Portal& portal, bool is_last) {
   const bool is_at_once =
       is_alone || !settings_.defers_ddl() || needs_committed_catalog(create, requester_.draft.get());
   if (is_at_once) CO_TRY_STATUS(co_await commit_draft());
-  if ((!is_at_once || has_rows) && requester_.draft == nullptr)
-    requester_.draft = co_await context_.database.begin_draft();
-  if (has_rows && requester_.draft == nullptr)
-    co_return sql_error(sqlstate::feature_not_supported, "CREATE TABLE AS needs feature level {}",
-                        drafts_feature_level);
+  if ((!is_at_once || has_rows) && requester_.draft == nullptr) requester_.draft = context_.database.begin_draft();
 
   // A cancellation cannot take back a proposed change of the catalog. It may end the long wait for a view's rows.
   is_committing_ =

@@ -85,10 +85,10 @@ class MemoryDatabase final : public Database {
   Task<SqlStatus> alter(const Requester& requester, statement::Alter alter) override {
     co_return change(requester, [&](const Schema& seen) { return plan_alter(seen, alter); });
   }
-  Task<std::shared_ptr<Draft>> begin_draft() override {
+  std::shared_ptr<Draft> begin_draft() override {
     proto::Author author;
     author.set_draft(++drafts_);
-    co_return has_drafts ? std::make_shared<Draft>(author, current_) : nullptr;
+    return std::make_shared<Draft>(author, current_);
   }
   Task<SqlStatus> check_draft(const Requester& requester) override {
     CO_TRY_STATUS(requester.draft->over(current_));
@@ -110,7 +110,6 @@ class MemoryDatabase final : public Database {
 
   std::set<std::pair<std::string, Permission>> forbidden;
   Duration write_time = 0s;
-  bool has_drafts = true;
   bool lags = false;  // schema() changes only at sync()
   size_t reads = 0, writes = 0, open_feeds = 0;
 

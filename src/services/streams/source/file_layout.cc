@@ -40,7 +40,7 @@ class TableOfFile final : public CsvTarget {
       : columns_(source.relation->columns), source_(source.definition.source()), forms_(field_forms_of(source)) {}
 
   bool is_header(const std::vector<std::string>& fields) const override {
-    return source_.reads_formats() && columns_of_fields(columns_, fields);
+    return columns_of_fields(columns_, fields).has_value();
   }
 
   Fit fit_for(const std::vector<std::string>& names) const override {
@@ -112,12 +112,11 @@ Result<std::optional<FileLayout>> FileLayout::find(const Entry& source, BytesVie
   FileLayout layout{.begin = sample.starts_with(utf8_mark) ? utf8_mark.size() : 0};
   sample.remove_prefix(layout.begin);
   if (options.format() == proto::Source::JSON) {
-    layout.has_elements = options.reads_formats() && !is_json_lines(sample);
+    layout.has_elements = !is_json_lines(sample);
     return layout;
   }
-  CsvChoices choices{.dialect = dialect_of(options),
-                     .delimiter_said = !options.reads_formats() || !options.finds_delimiter()};
-  if (!options.reads_formats() || !options.finds_header()) choices.header = options.has_header();
+  CsvChoices choices{.dialect = dialect_of(options), .delimiter_said = !options.finds_delimiter()};
+  if (!options.finds_header()) choices.header = options.has_header();
   const auto found = find_csv_form(sample, is_whole, TableOfFile(source), choices);
   if (!found) return fail(ErrorCode::invalid_argument, "line {}", found.error().message);
   if (!*found) return std::nullopt;
@@ -135,7 +134,7 @@ void FileLayout::split(const Entry& source, BytesView text, bool is_last, Record
     return (has_elements ? split_elements : split_lines)(text, is_last, page);
   page.dialect = dialect;
   page.fields = fields;
-  const bool seeks_total = options.reads_formats() && has_header && !options.has_footer();
+  const bool seeks_total = has_header && !options.has_footer();
   bool may_be_footer = false;
   Bytes scratch(text);  // the reader changes it
   CsvReader reader(dialect);
@@ -147,7 +146,7 @@ void FileLayout::split(const Entry& source, BytesView text, bool is_last, Record
     if (found == CsvReader::Found::nothing) break;
     const bool is_record = found == CsvReader::Found::record;
     may_be_footer = options.footer() || (seeks_total && is_record && looks_like_total(reader.fields()));
-    if (!is_record || !options.reads_formats() || reader.fields().size() != fields.size()) continue;
+    if (!is_record || reader.fields().size() != fields.size()) continue;
     for (size_t i = 0; i < fields.size(); ++i)
       if (fields[i]) page.evidence.add(source.relation->columns[*fields[i]].type, reader.fields()[i].text);
   }

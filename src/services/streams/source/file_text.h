@@ -19,8 +19,6 @@ class FileText {
   /// So many bytes, or fewer at the end. All calls are for the same file. It takes the bytes that it handles off
   /// `work`. None: that is used up, and the call must be repeated. Errors: those of FileAccess and SavedText.
   Task<Result<std::optional<Window>>> read(FileAccess::Reader& file, uint64_t offset, size_t bytes, int64_t& work);
-  /// After a read.
-  bool is_plain() const { return saved_->is_plain(); }
 
  private:
   Task<Status> start(FileAccess::Reader& file);

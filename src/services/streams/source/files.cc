@@ -28,9 +28,6 @@ class OpenFile {
       if (bytes > file_record_bytes_max) co_return too_long(source, 0);
       CO_TRY(const auto sample, co_await text_.read(file, 0, bytes, work_));
       if (!sample) co_return std::nullopt;
-      if (!text_.is_plain() && !source.definition.source().reads_formats())
-        co_return fail(ErrorCode::invalid_argument,
-                       "it is UTF-16 or compressed, which needs a table of feature level 18");
       CO_TRY(layout_, FileLayout::find(source, sample->text, sample->is_last));
     }
     CO_TRY(auto page, co_await read_records(file, source, text_, offset));

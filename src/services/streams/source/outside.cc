@@ -38,10 +38,9 @@ std::unique_ptr<FeedSource> list_groups(const Member& member, const std::vector<
   return listing;
 }
 
-Task<Result<Feeds*>> usable_feeds(const ServiceContext& context, proto::Outside::Service service) {
-  CO_TRY_STATUS(co_await context.member.wait_for_level(feeds_feature_level));
-  if (Feeds* feeds = feeds_of(context, service)) co_return feeds;
-  co_return fail(ErrorCode::unsupported, "this program was built without the service of those rows");
+Result<Feeds*> usable_feeds(const ServiceContext& context, proto::Outside::Service service) {
+  if (Feeds* feeds = feeds_of(context, service)) return feeds;
+  return fail(ErrorCode::unsupported, "this program was built without the service of those rows");
 }
 
 /// An array is a text unless its column is declared, because it may have several dimensions.
@@ -115,7 +114,7 @@ Task<Result<std::unique_ptr<FeedSource>>> open_outside(const ServiceContext& con
                                                        std::string user, std::vector<std::string> columns) {
   if (outside.service() == proto::Outside::CLUSTER)
     co_return (outside.name() == "asterism_nodes" ? list_nodes : list_groups)(context.member, columns);
-  CO_TRY(Feeds * feeds, co_await usable_feeds(context, outside.service()));
+  CO_TRY(Feeds * feeds, usable_feeds(context, outside.service()));
   co_return co_await feeds->open({.user = std::move(user), .place = outside.place(), .name = outside.name()},
                                  std::move(columns));
 }
@@ -131,7 +130,7 @@ Task<Result<std::unique_ptr<LoggedTable>>> open_logged(ChangeLogs& logs, const E
 Task<Result<std::unique_ptr<FeedSink>>> open_outside_sink(const ServiceContext& context, const proto::Definition& view,
                                                           uint64_t writer) {
   const proto::Sink& sink = view.sink();
-  CO_TRY(Feeds * feeds, co_await usable_feeds(context, sink.outside().service()));
+  CO_TRY(Feeds * feeds, usable_feeds(context, sink.outside().service()));
   FeedSink::Target target{
       .name = {.user = view.owner(), .place = sink.outside().place(), .name = sink.outside().name()},
       .writer = writer != 0 ? writer : sink.writer()};
@@ -152,7 +151,7 @@ Task<SqlStatus> check_no_loop_now(const ServiceContext& context, const Schema& s
     if (names.unknown.empty()) co_return SqlStatus();
     const std::set<TableNames::Name> wanted = std::exchange(names.unknown, {});
     for (const TableNames::Name& name : wanted) {
-      CO_TRY(Feeds * feeds, co_await usable_feeds(context, proto::Outside::DATABASES));
+      CO_TRY(Feeds * feeds, usable_feeds(context, proto::Outside::DATABASES));
       const auto table = co_await feeds->open({.user = name.user, .place = name.database, .name = name.table}, {});
       if (!table && may_pass(table.error())) co_return std::unexpected(SqlError(table.error()));
       // No rows pass through a table that its user cannot open.

@@ -16,7 +16,7 @@ ChangeLogs* change_logs_of(const ServiceContext& context);
 /// The lists of the cluster's nodes and groups.
 Feeds::AllKnown cluster_lists();
 
-// The context and the definitions must outlive the tasks. Errors: those of Feeds; unsupported (the feature level).
+// The context and the definitions must outlive the tasks. Errors: those of Feeds; unsupported (no such service).
 Task<Result<std::unique_ptr<FeedSource>>> open_outside(const ServiceContext& context, const proto::Outside& outside,
                                                        std::string user, std::vector<std::string> columns);
 /// The source reads a log.

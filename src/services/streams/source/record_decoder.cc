@@ -65,8 +65,7 @@ FieldForms field_forms_of(const Entry& entry) {
   const proto::Source& source = entry.definition.source();
   FieldForms forms{.dates = static_cast<DateForm>(source.dates()), .decimal = static_cast<char>(source.decimal())};
   for (const uint32_t count : source.time_counts()) forms.times.push_back(static_cast<TimeCount>(count));
-  forms.times.resize(entry.relation->columns.size(),
-                     source.reads_formats() ? TimeCount::unstated : TimeCount::unchecked);
+  forms.times.resize(entry.relation->columns.size(), TimeCount::unstated);
   return forms;
 }
 
@@ -237,7 +236,7 @@ SqlResult<Row> RecordDecoder::read_csv(Bytes text, const RecordPage& page) {
     const std::optional<uint32_t> column = is_of_topic ? i : page.fields[i];
     if (column && !is_absent(source_, csv_.fields()[i])) fields[*column] = csv_.fields()[i].text;
   }
-  return source_.reads_formats() ? read_written_fields(declared_, forms_, fields) : read_text_fields(declared_, fields);
+  return read_written_fields(declared_, forms_, fields);
 }
 
 SqlResult<std::optional<Row>> RecordDecoder::read_of_file(const TopicAccess::Record& record, const RecordPage& page) {

@@ -6,8 +6,7 @@
 
 namespace asterism::streams {
 
-/// For FeedShape::Column::type. Another service's `time` has none: tables and sinks of earlier releases take it as
-/// text.
+/// For FeedShape::Column::type. Another service's `time` has none, because stored tables and sinks take it as text.
 inline std::optional<Type> type_of_outside_name(std::string_view name) {
   return name == "time" || name == "_time" ? std::nullopt : type_named(name);
 }

@@ -7,7 +7,7 @@ namespace asterism::streams::sql {
 
 /// For the functions that take fewer or other arguments than the registry has.
 static SqlStatus complete_arguments(Context& context, std::string_view name, Expressions& arguments) {
-  // PostgreSQL finds this call ambiguous, but earlier releases take it.
+  // PostgreSQL finds this call ambiguous, but stored views and defaults may have it.
   if (name == "to_char" && !arguments.empty() && arguments[0].type == Type::unknown) {
     TRY(arguments[0], convert(context, std::move(arguments[0]), Type::timestamptz));
   }

@@ -277,11 +277,4 @@ SqlResult<Plan> plan_with_time(Context& context, Plan plan) {
   return plan;
 }
 
-bool uses_time(const Plan& plan) {
-  // A stored plan names its functions by their signatures.
-  const Bytes stored = encode_plan(plan);
-  return has_timed(plan) || !plan.closings.empty() || stored.contains("now()timestamptz") ||
-         stored.contains("window_clock(text") || stored.contains("window_instant(text");
-}
-
 }  // namespace asterism::streams::sql

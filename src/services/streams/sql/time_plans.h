@@ -12,7 +12,4 @@ SqlResult<bool> emits_at_close(const Relation& view);
 /// feature_not_supported, statement_too_complex.
 SqlResult<Plan> plan_with_time(Context& context, Plan plan);
 
-/// Whether nodes below time_feature_level would not understand it.
-bool uses_time(const Plan& plan);
-
 }  // namespace asterism::streams::sql
