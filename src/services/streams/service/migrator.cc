@@ -58,6 +58,7 @@ Task<bool> Migrator::migrate_all() {
 Task<void> Migrator::run() {
   constexpr Duration pause_min = 5s, pause_max = 3600s;
   for (Backoff pauses(pause_min, pause_max);;) {
+    while (flows_.catalog.schema()->entries.empty()) co_await flows_.context.member.news.wait();
     co_await sleep_for(pauses.next());
     if (co_await migrate_all()) pauses.reset();
   }
