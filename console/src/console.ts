@@ -145,9 +145,7 @@ for (const {name, page, mainClass} of pages) mains.set(name, h("main", {class: m
 
 function route(): void {
   const [, asked, place] = /^#(\w*)\/?(.*)$/.exec(location.hash) ?? ["", "", ""];
-  // Earlier releases have this name in their URLs.
-  const named = asked === "sky" ? "cluster" : asked!;
-  const page = mains.has(named) ? named : "start";
+  const page = mains.has(asked!) ? asked! : "start";
   for (const [name, main] of mains) main.hidden = name !== page;
   services.poll.show(page === "cluster");
   for (const entry of pages) entry.page.show?.(entry.name === page, place!);

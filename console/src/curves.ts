@@ -1,7 +1,6 @@
 // The last hour of each machine and service: what the nodes remember when the page opens, and then what they push.
 import {put, svg} from "./dom";
 import {machineName, type Machine, type MachineView} from "./machines";
-import {trafficOf} from "./model";
 
 const spanMinMs = 60_000, spanMaxMs = 3_600_000, pointEveryMs = 1000;
 const width = 120, height = 30;
@@ -57,7 +56,7 @@ export class Curves {
     if (now - this.latest < pointEveryMs) return;
     this.latest = now;
     for (const machine of view.machines) {
-      const traffic = trafficOf(machine.load);
+      const traffic = machine.load?.traffic;
       this.of("requests", machine.name).set(now, traffic?.requests_s ?? 0);
       this.of("latency", machine.name).set(now, traffic?.slow_ms ?? 0);
       for (const [service, {requests_s}] of Object.entries(machine.load?.services ?? {})) {

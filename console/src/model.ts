@@ -8,8 +8,7 @@ export interface Traffic {
   sent_bytes_s: number;
   median_ms: number;
   slow_ms: number;
-  /** Earlier releases do not report it. */
-  loop_percent?: number;
+  loop_percent: number;
 }
 
 export interface SlowRequest {
@@ -137,12 +136,6 @@ export type Message =
   | {type: "schema"; keyspaces: Keyspace[]}
   | {type: "shards"; keyspace: string; shards: Shard[]}
   | {type: "events"; events: ClusterEvent[]};
-
-/** Of all services of a node. A node of an earlier release counts only its tables. */
-export function trafficOf(load: Load | undefined): Pick<Traffic, "requests_s" | "slow_ms"> | undefined {
-  if (load?.traffic || load?.reads_s === undefined) return load?.traffic;
-  return {requests_s: load.reads_s + (load.writes_s ?? 0), slow_ms: load.slow_ms ?? 0};
-}
 
 /** A hue for each machine, far apart for neighbours. All lie from blue to violet: green, yellow and red tell health. */
 export function hue(id: number): number {

@@ -3,7 +3,7 @@ import {Sparkline, type Curves} from "./curves";
 import {confirmed, h, put, say} from "./dom";
 import {act} from "./live";
 import {type Machine, type MachineView} from "./machines";
-import {bytes, count, duration, hue, milliseconds, short, trafficOf, type Traffic} from "./model";
+import {bytes, count, duration, hue, milliseconds, short, type Traffic} from "./model";
 
 /** Either of two opposite actions, whichever makes sense now. */
 class Toggle {
@@ -98,7 +98,7 @@ class Card {
   }
 
   update(machine: Machine, view: MachineView): void {
-    const load = machine.load, traffic = trafficOf(load);
+    const load = machine.load, traffic = load?.traffic;
     put(this.element, "data-state", machine.state);
     const process = machine.process;
     const notes = [machine.state];

@@ -85,7 +85,7 @@ export class Services {
       const traffic = trafficOfCluster(view, name), holdings = this.holdings[name];
       return [name, "", short(traffic.requests_s), wrongUnlessZero(traffic.errors_s), milliseconds(traffic.median_ms),
               milliseconds(traffic.slow_ms), bytes(traffic.received_bytes_s), bytes(traffic.sent_bytes_s),
-              (traffic.loop_percent ?? 0).toFixed(1), wrongUnlessZero(view.leaderless[name] ?? 0),
+              traffic.loop_percent.toFixed(1), wrongUnlessZero(view.leaderless[name] ?? 0),
               holdings ? describe(holdings) : "–"];
     });
     [...names].forEach((name, i) => {

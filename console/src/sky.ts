@@ -1,7 +1,7 @@
 // The constellation: machines as stars on a ring, the shards of one keyspace around them.
 import {put, say, svg} from "./dom";
 import {type Machine, type MachineView} from "./machines";
-import {alive, count, hue, required, short, trafficOf, type Move, type Shard} from "./model";
+import {alive, count, hue, required, short, type Move, type Shard} from "./model";
 
 const size = 640, middle = size / 2, starRing = 178, moveRing = 243, shardRing = 262, healthRing = 288;
 
@@ -107,7 +107,7 @@ export class Sky {
       this.drawShards();
     }
     this.drawStreams(view);
-    const sum = view.machines.reduce((all, machine) => all + (trafficOf(machine.load)?.requests_s ?? 0), 0);
+    const sum = view.machines.reduce((all, machine) => all + (machine.load?.traffic?.requests_s ?? 0), 0);
     say(this.total, short(sum));
   }
 
@@ -135,7 +135,7 @@ export class Sky {
     star.group.style.transform = `translate(${x.toFixed(1)}px, ${y.toFixed(1)}px)`;
     put(star.group, "class", `star ${machine.state}${leads ? " leads" : ""}${machine.process?.cut_off ? " cut-off" : ""}`);
     star.group.style.setProperty("--there", this.presence(machine).toFixed(2));
-    const traffic = trafficOf(machine.load)?.requests_s ?? 0;
+    const traffic = machine.load?.traffic?.requests_s ?? 0;
     star.glow.style.setProperty("--grow", (1 + Math.min(Math.log10(1 + traffic) / 4, 1.2)).toFixed(2));
     // Names stand between the star and the shards.
     const [dx, dy] = point(1, at).map((value) => value - middle) as [number, number];

@@ -6,12 +6,10 @@
 
 #include "engine/base/id.h"
 #include "engine/base/time.h"
-#include "engine/cluster/feature_level.h"
 #include "engine/cluster/metadata_log.h"
 
 namespace asterism {
 
-inline constexpr FeatureLevel backup_schedule_feature_level = 18;
 inline constexpr const char* backup_key_variable = "ASTERISM_BACKUP_KEY";
 
 /// The arguments and the environment of `asterism backup`, and how often it runs.

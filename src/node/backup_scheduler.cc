@@ -27,7 +27,6 @@ void BackupScheduler::start(Programs& programs, std::string node_folder) {
 }
 
 Task<Status> BackupScheduler::propose(Bytes command) {
-  CO_TRY_STATUS(co_await member_.wait_for_level(backup_schedule_feature_level));
   const Instant deadline = member_.ports.executor.now() + decide_limit;
   CO_TRY_STATUS(co_await member_.metadata.propose(BackupScheduleSection::section_name, std::move(command), deadline));
   co_return Status();

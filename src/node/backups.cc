@@ -152,7 +152,6 @@ Task<Result<BackupMessage>> Backups::carry_out(BackupMessage request) {
 }
 
 Task<Result<Bytes>> Backups::propose(Bytes command) {
-  CO_TRY_STATUS(member_.cluster.check_active(resting_feature_level));
   const Instant deadline = member_.ports.executor.now() + decide_limit;
   co_return co_await member_.metadata.propose(OpenRestores::section_name, std::move(command), deadline);
 }
@@ -160,19 +159,13 @@ Task<Result<Bytes>> Backups::propose(Bytes command) {
 Task<Result<BackupMessage>> Backups::begin_restore(boost::json::object request) {
   const Bytes restore = exact_text_member(request, "restore");
   const Bytes progress = boost::json::serialize(request["progress"]);
-  const bool is_recorded = (co_await member_.wait_for_level(resting_feature_level)).has_value();
-  OpenRestores::Claim claim{.scope = exact_text_member(request, "scope")};
-  if (request.contains("scope") && member_.cluster.level() >= restore_claims_feature_level) {
-    claim.attempt = fmt::format("{:016x}", member_.ports.random.next());
-    CO_TRY(const Bytes ended_claims, co_await propose(OpenRestores::begin(restore, progress, claim)));
-    // Their writers may be stopped or cut off. The margin is for clocks that run at different rates.
-    if (!ended_claims.empty()) co_await sleep_for(restore_claim_lease * 5 / 4);
-    cancel_sessions_of(restore);
-  } else {
-    cancel_sessions_of(restore);
-    if (is_recorded) CO_TRY_STATUS(co_await propose(OpenRestores::begin(restore, progress)));
-  }
-  co_return BackupMessage{.head = {{"recorded", is_recorded}, {"attempt", claim.attempt}}};
+  const OpenRestores::Claim claim{.attempt = fmt::format("{:016x}", member_.ports.random.next()),
+                                  .scope = exact_text_member(request, "scope")};
+  CO_TRY(const Bytes ended_claims, co_await propose(OpenRestores::begin(restore, progress, claim)));
+  // Their writers may be stopped or cut off. The margin is for clocks that run at different rates.
+  if (!ended_claims.empty()) co_await sleep_for(restore_claim_lease * 5 / 4);
+  cancel_sessions_of(restore);
+  co_return BackupMessage{.head = {{"recorded", true}, {"attempt", claim.attempt}}};
 }
 
 Task<Result<BackupMessage>> Backups::record_progress(boost::json::object request) {

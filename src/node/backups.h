@@ -13,8 +13,7 @@
 //   check     service, part, home                        node, session
 //   restore   service, part, home, replace, restore,     node, session
 //             attempt
-//   begin     restore (its id), progress, scope          recorded (false below resting_feature_level), attempt (empty
-//                                                        below restore_claims_feature_level, or without a scope)
+//   begin     restore (its id), progress, scope          attempt, recorded (true, for the last release's command)
 //   advance   restore, attempt, progress
 //   claimed   restore, attempt                           lost (why, if the attempt must write no more)
 //   end       restore, attempt, abandons                 node, session

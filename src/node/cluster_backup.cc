@@ -66,9 +66,6 @@ Task<Status> UsersBackup::propose(Bytes command) {
 Task<Status> UsersBackup::restore(RestoreOrder order, BackupReader& in) {
   CO_TRY(SavedUsers users, co_await read_saved_users(in));
   std::vector<Role>& roles = users.roles;
-  const auto needs_sha512 = [](const Role& role) { return role.password && role.password->hash == ScramHash::sha512; };
-  if (users.everyone || std::ranges::any_of(roles, needs_sha512))
-    CO_TRY_STATUS(co_await member_.wait_for_level(acl_feature_level));
   if (users.everyone) {
     const Grants present = access_.grants_to_everyone();
     if (order.replace || present == AccessState::default_grants_to_everyone())

@@ -15,8 +15,6 @@ namespace {
 constexpr Duration takeover_limit = 30s;
 
 Task<Status> propose_to_cluster(Node& node, Bytes command, Instant deadline) {
-  // Nodes of earlier releases could not apply the command.
-  CO_TRY_STATUS(node.cluster().check_active(stretch_feature_level));
   CO_TRY(std::ignore, co_await node.metadata().propose(ClusterState::section_name, std::move(command), deadline));
   co_return Status();
 }

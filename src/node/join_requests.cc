@@ -93,9 +93,8 @@ struct JoinPlan {
   size_t cores = 1;    // the nodes that come now
 };
 
-/// One below machines_feature_level: the machine adds the others when the level has risen.
-Result<size_t> cores_to_take(const ClusterState& cluster, const boost::json::object& body) {
-  if (!body.contains("cores") || cluster.level() < machines_feature_level) return 1;
+Result<size_t> cores_to_take(const boost::json::object& body) {
+  if (!body.contains("cores")) return 1;
   TRY(const int64_t cores, required_number(body, "cores"));
   if (cores < 1 || cores > cores_max) return fail(ErrorCode::corrupt, "cores must be from 1 to {}", cores_max);
   return static_cast<size_t>(cores);
@@ -126,7 +125,7 @@ Result<JoinPlan> plan_join(const ClusterState& cluster, const JoinToken::Claim& 
   }
   if (cluster.change() && (*replaced != nullptr || !cluster.check_may_join()))
     return fail(ErrorCode::already_exists, "one change of members at a time: try again when this one is over");
-  TRY(const size_t cores, cores_to_take(cluster, body));
+  TRY(const size_t cores, cores_to_take(body));
   return JoinPlan{
       .id = cluster.next_node(), .place = *replaced != nullptr ? (*replaced)->place : place, .cores = cores};
 }

@@ -47,7 +47,6 @@ Bytes Losses::diverged_command(NodeId node, const std::set<ShardId>& groups) con
 Bytes Losses::accept_command() { return {accept_letter}; }
 
 Result<Bytes> Losses::apply(uint64_t, BytesView command) {
-  TRY_STATUS(cluster_.check_active(losses_feature_level));
   if (command.starts_with(record_letter)) {
     TRY(auto more, decode(command.substr(1)));
     losses_.merge(more);

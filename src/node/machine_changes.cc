@@ -54,7 +54,6 @@ Task<Result<std::vector<NodeConfig>>> add_cores(Node& first, Instant deadline) {
   const ClusterState& cluster = first.cluster();
   const NodeConfig& config = first.config();
   if (!cluster.nodes().contains(config.id)) co_return fail(ErrorCode::unavailable, "{} is no member yet", config.name);
-  CO_TRY_STATUS(cluster.check_active(machines_feature_level));
   while (true) {
     // Ids rise with the cores.
     const std::vector<NodeId> known = cluster.nodes_of_machine(config.id);

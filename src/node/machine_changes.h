@@ -23,8 +23,8 @@ struct MachineJoin {
 Task<Result<NodeId>> add_machine(Node& node, MachineJoin join, Instant deadline);
 
 /// Has further nodes join until the machine of `first` has as many as its settings ask for. Returns all its further
-/// nodes by their cores, members or not. Errors: unavailable until the first node is a member; unsupported below
-/// machines_feature_level; those of Node::change_members.
+/// nodes by their cores, members or not. Errors: unavailable until the first node is a member; those of
+/// Node::change_members.
 Task<Result<std::vector<NodeConfig>>> add_cores(Node& first, Instant deadline);
 
 /// Errors: those of Node::change_members.

@@ -39,7 +39,6 @@ Task<BalanceOutlook> Node::Parts::look_at_balance(size_t most_steps, Instant dea
 }
 
 Task<Status> Node::Parts::move_tokens(NodeId node, std::vector<int64_t> tokens, Instant deadline) {
-  CO_TRY_STATUS(co_await member->wait_for_level(balance_feature_level));
   const auto known = member->cluster.nodes().find(node);
   if (known == member->cluster.nodes().end()) co_return fail(ErrorCode::not_found, "node {} is not a member", node);
   Bytes command = ClusterState::move_tokens_command(node, known->second.tokens, tokens);
@@ -50,7 +49,7 @@ Task<Status> Node::Parts::move_tokens(NodeId node, std::vector<int64_t> tokens, 
 /// Only the leader of the metadata log begins a step by itself, and only where nothing else is the matter.
 bool Node::Parts::may_balance() const {
   return member->host.is_leader(metadata_shard) && member->cluster.settings().balancer &&
-         !member->cluster.is_changing() && member->cluster.level() >= balance_feature_level && member->all_up();
+         !member->cluster.is_changing() && member->all_up();
 }
 
 Task<void> Node::Parts::tend_balance() {

@@ -151,28 +151,11 @@ Obstacle Node::Parts::unknown_only_copies(NodeId node) const {
   return unknown;
 }
 
-/// An earlier version tells only its state, which says nothing about its files. That must not hold up its upgrade.
-Task<std::vector<Obstacle>> Node::Parts::ask_earlier_version(NodeId node, Instant deadline) {
-  const Result<Bytes> answer = co_await member->rpc.call(node, rpc_method::node_load, {}, deadline);
-  boost::json::error_code ignored;
-  const boost::json::value load = boost::json::parse(answer.value_or(""), ignored);
-  const boost::json::value* state = load.find_pointer("/state", ignored);
-  if (state == nullptr || !state->is_string()) co_return std::vector{lack_of(node, "cluster", silent_words)};
-  if (*state != to_string(NodeState::serving))
-    co_return std::vector{lack_of(node, "cluster", fmt::format("is {}", std::string_view(state->get_string())))};
-  Obstacle unsure = lack_of(node, "cluster", "runs an earlier version, which cannot tell whether it is complete", true);
-  unsure.kind = Obstacle::Kind::only_copy;
-  unsure.machine.clear();
-  co_return std::vector{std::move(unsure)};
-}
-
 Task<std::vector<Obstacle>> Node::Parts::ask_obstacles(NodeId node, bool is_subject, Instant deadline) {
   std::vector<Obstacle> silent{lack_of(node, "cluster", down_words, true)};
   if (member->liveness.up(node)) {
     const Bytes request(is_subject ? is_subject_request : "");
     const Result<Bytes> answer = co_await member->rpc.call(node, rpc_method::node_obstacles, request, deadline);
-    if (!answer && answer.error().code == ErrorCode::unsupported)
-      co_return co_await ask_earlier_version(node, deadline);
     if (auto told = parse_obstacles(answer.value_or(""))) co_return std::move(*told);
     silent = {lack_of(node, "cluster", silent_words)};
   }

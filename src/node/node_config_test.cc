@@ -30,7 +30,7 @@ TEST(NodeConfig, ANodeThatJoinedSaysSo) {
   config.joined = true;
   config.tls.certificate = "node.pem";
   config.tls.key = "node.key";
-  config.most_feature_level = 1;
+  config.most_feature_level = floor_feature_level;
   config.settings.set(trash_minutes, "1440");
   auto read = parse_node_config(format_node_config(config));
   ASSERT_TRUE(read) << read.error().to_string();

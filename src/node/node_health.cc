@@ -29,7 +29,7 @@ static bool has_state(const boost::json::value& load, NodeState state) {
 static Task<void> note_if_rebuilding(Rpc& rpc, NodeId node, Instant deadline, std::set<NodeId>& rebuilding) {
   const boost::json::value load = co_await ask_load(rpc, node, deadline);
   boost::json::error_code ignored;
-  const boost::json::value* lacks = load.find_pointer("/lacks_rows", ignored);  // earlier versions do not say
+  const boost::json::value* lacks = load.find_pointer("/lacks_rows", ignored);  // only a node that refills says it
   if (lacks != nullptr ? *lacks == true : has_state(load, NodeState::rebuilding)) rebuilding.insert(node);
 }
 
@@ -61,8 +61,6 @@ Task<void> Node::Parts::record_losses() {
   const Bytes command = losses->record_command(config.id, log_lost);
   if (command.empty()) co_return;
   log.error("data is lost: this node had the only replica of some shards; asterism verify names them");
-  // Waiting for older nodes would hold up their upgrade, which needs this node to serve.
-  if (!co_await member->wait_for_level(losses_feature_level)) co_return;
   while (true) {
     const auto recorded =
         co_await member->metadata.propose(Losses::section_name, command, ports.executor.now() + metadata_patience);
@@ -264,7 +262,6 @@ Task<Status> Node::recover(bool lose_data, std::vector<Problem>& named, Instant 
 }
 
 Task<Status> Node::accept_losses(Instant deadline) {
-  CO_TRY_STATUS(co_await parts_->member->wait_for_level(losses_feature_level));
   CO_TRY_STATUS(co_await parts_->member->metadata.propose(Losses::section_name, Losses::accept_command(), deadline));
   for (const auto& [name, service] : parts_->services)
     if (auto* data = dynamic_cast<NodeData*>(service.get()))

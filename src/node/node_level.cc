@@ -15,7 +15,7 @@ Task<Status> Node::Parts::check_level_marks() {
 }
 
 Task<void> Node::Parts::mark_levels() {
-  for (FeatureLevel next = first_feature_level + 1; next <= supported_level(); ++next) {
+  for (FeatureLevel next = first_marked_level; next <= supported_level(); ++next) {
     while (member->cluster.level() < next) co_await member->news.wait();
     while (!co_await set_mark(ports.disk, level_mark(next))) co_await sleep_for(mark_again_after);
   }

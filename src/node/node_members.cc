@@ -125,7 +125,6 @@ Task<Result<bool>> Node::Parts::check_dead(std::set<NodeId> nodes, const char* a
   const std::string lost = health().lost_without(nodes);
   if (lost.empty()) co_return false;
   const std::string name = fmt::to_string(fmt::join(names_of_machines(nodes), ", "));
-  CO_TRY_STATUS(co_await member->wait_for_level(give_up_feature_level));
   log.warning("an operator accepts to lose the data that only {} has of: {}", name, lost);
   co_return true;
 }
@@ -178,26 +177,16 @@ Task<void> Node::Parts::choose_tokens(MemberRequest& request) {
   }
 }
 
-/// Nodes of earlier versions know only the commands for one node.
-static Bytes command_for(const MemberRequest& request) {
-  if (request.comes.size() + request.leaves.size() != 1) return ClusterState::change_members_command(request);
-  if (request.comes.empty()) return ClusterState::remove_node_command(request.leaves.front(), request.dead);
-  return ClusterState::add_node_command(request.comes.front().node, request.comes.front().replaces);
-}
-
 Task<Status> Node::change_members(MemberRequest request, Instant deadline) {
   Parts& parts = *parts_;
   std::set<NodeId> dead;
   if (request.dead || !request.comes.empty()) dead.insert(request.leaves.begin(), request.leaves.end());
-  bool needs_machines = request.comes.size() + request.leaves.size() > 1;
   const NodeId next = cluster().next_node();
   for (const auto& [node, replaces] : request.comes) {
     if (node.id.value >= next.value + request.comes.size() + skipped_ids_max)
       co_return fail(ErrorCode::invalid_argument, "node id {} is too high: the next free id is {}", node.id, next);
     if (replaces) dead.insert(replaces);
-    needs_machines |= bool(node.place.machine);
   }
-  if (needs_machines) CO_TRY_STATUS(co_await parts.member->wait_for_level(machines_feature_level));
   bool loses = false;
   if (!dead.empty()) {
     const char* action = request.comes.empty() ? "removed" : "replaced";
@@ -208,8 +197,8 @@ Task<Status> Node::change_members(MemberRequest request, Instant deadline) {
     if (cluster().nodes().empty()) co_return fail(ErrorCode::unavailable, "the cluster is not founded yet");
     const uint64_t version = cluster().members_version();
     co_await parts.choose_tokens(request);
-    const Status changed =
-        co_await parts.change_members(command_for(request), loses ? *dead.begin() : NodeId{}, deadline);
+    const Status changed = co_await parts.change_members(ClusterState::change_members_command(request),
+                                                         loses ? *dead.begin() : NodeId{}, deadline);
     // Another node may have chosen the same tokens for another joiner at the same time.
     const bool may_have_collided = !changed && changed.error().code == ErrorCode::invalid_argument &&
                                    !request.comes.empty() && cluster().members_version() != version;
@@ -218,7 +207,6 @@ Task<Status> Node::change_members(MemberRequest request, Instant deadline) {
 }
 
 Task<Status> Node::give_up(NodeId node, Instant deadline, bool lose_data) {
-  CO_TRY_STATUS(co_await parts_->member->wait_for_level(give_up_feature_level));
   CO_TRY(const bool lost, co_await parts_->check_dead({node}, "given up", lose_data, deadline));
   // Shards that are on their way to the node would never arrive.
   const auto& change = cluster().change();
@@ -237,7 +225,6 @@ Task<Status> Node::give_up(NodeId node, Instant deadline, bool lose_data) {
 }
 
 Task<Status> Node::set(std::string name, std::string value, Instant deadline) {
-  CO_TRY_STATUS(co_await parts_->member->wait_for_level(balance_feature_level));
   CO_TRY_STATUS(co_await parts_->member->metadata.propose(ClusterState::section_name,
                                                           ClusterState::set_command(name, value), deadline));
   co_return Status{};

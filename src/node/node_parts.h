@@ -163,7 +163,6 @@ struct Node::Parts {
   Task<std::vector<Obstacle>> find_own_lacks(Instant deadline);
   Task<std::vector<Obstacle>> find_own_only_copies(NodeData::Effort effort, Instant deadline);
   Task<std::vector<Obstacle>> find_own_obstacles(NodeData::Effort effort, Instant deadline);
-  Task<std::vector<Obstacle>> ask_earlier_version(NodeId node, Instant deadline);
   Task<std::vector<Obstacle>> ask_obstacles(NodeId node, bool is_subject, Instant deadline);
   Task<Clearance> survey_obstacles(NodeId subject, Instant deadline);
   std::string_view advice_for_more_replicas(const std::string& service) const;

@@ -22,7 +22,7 @@ inline constexpr RpcMethod node_backup = 906;
 inline constexpr RpcMethod node_history = 910;
 /// Answers the node's part of GET /audit (audit_trail.h).
 inline constexpr RpcMethod node_audit = 911;
-/// Answers the node's part of a clearance (clearance.h) as JSON text. Earlier versions do not know it.
+/// Answers the node's part of a clearance (clearance.h) as JSON text.
 inline constexpr RpcMethod node_obstacles = 912;
 
 }  // namespace asterism::rpc_method

@@ -195,7 +195,7 @@ Task<Status> Node::Parts::check_empty_log() {
   if (!member->has_empty_log() || tuning.defects.has(defect::vote_with_empty_log)) co_return Status{};
   const bool alone = is_lone_founder();
   if (log_lost && !alone) co_return Status{};
-  CO_TRY(const bool has_served, co_await has_mark(ports.disk, level_mark(first_feature_level + 1)));
+  CO_TRY(const bool has_served, co_await has_mark(ports.disk, level_mark(first_marked_level)));
   const bool has_leftovers = !log_lost && (has_served || store->flushed_position() > member->wal().end());
   const bool knows_loss = log_lost || has_leftovers;
   if (knows_loss && !alone) co_return co_await mark_log_lost(has_leftovers);

@@ -3,15 +3,12 @@
 #pragma once
 
 #include "engine/base/time.h"
-#include "engine/cluster/feature_level.h"
 #include "engine/cluster/metadata_log.h"
 
 namespace asterism {
 
-inline constexpr FeatureLevel resting_feature_level = 18;
-/// Claims: of restores that would write the same data, only the latest goes on.
-inline constexpr FeatureLevel restore_claims_feature_level = 19;
-/// Whoever writes for a restore has seen its claim in the latest metadata within this time.
+/// Of restores that would write the same data, only the latest keeps its claim. Whoever writes for a restore has seen
+/// that claim in the latest metadata within this time.
 inline constexpr Duration restore_claim_lease = 2s;
 
 /// A command is its kind, the restore's id, and two arguments. Errors of commands: corrupt, too_large; closed if the

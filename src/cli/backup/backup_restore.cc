@@ -147,8 +147,8 @@ Task<Status> BackupRestore::run(RestoreRows restore_rows) {
   std::erase_if(parts, [&](const Part* part) { return std::ranges::count(progress_.finished, part->service) > 0; });
   CO_TRY_STATUS(co_await check(parts, restore_rows));
 
-  // Nodes of earlier releases keep no record. Of a schema nothing can rest, and it must never be resumed by replacing.
-  if (cluster.contains("restores") && !choice_.only_missing) CO_TRY_STATUS(co_await begin());
+  // Of a schema nothing can rest, and it must never be resumed by replacing.
+  if (!choice_.only_missing) CO_TRY_STATUS(co_await begin());
   has_begun_ = true;
   if (is_recorded_) move_to_end(texts_in(cluster, "last"), parts);
   CO_TRY_STATUS(co_await restore_services(std::move(parts), restore_rows));
@@ -160,12 +160,7 @@ Task<Status> BackupRestore::run(RestoreRows restore_rows) {
 
 Task<Status> BackupRestore::check(std::vector<const Part*> parts, const RestoreRows& restore_rows) {
   for (const Part* part : parts) chosen_bytes_ += part->bytes;
-  for (const Part* part : parts) {
-    const Status checked = co_await send_part({.part = *part, .checks = true});
-    // A node of an earlier release checks as if nothing were to be replaced.
-    const bool is_replaced = !checked && choice_.replace && checked.error().code == ErrorCode::already_exists;
-    if (!is_replaced) CO_TRY_STATUS(checked);
-  }
+  for (const Part* part : parts) CO_TRY_STATUS(co_await send_part({.part = *part, .checks = true}));
   const bool is_in_bucket = choice_.item.starts_with("/buckets/") && std::ranges::count(choice_.item, '/') > 2;
   if (!has_chosen_item_ && !choice_.service.empty() && !resumes_)
     co_return fail(ErrorCode::not_found, "backup {} holds nothing of {}{}", manifest_.number,
@@ -185,7 +180,7 @@ Task<Status> BackupRestore::begin() {
                                                       {"restore", progress_.id()},
                                                       {"progress", progress_.to_json()},
                                                       {"scope", progress_.scope()}}));
-  is_recorded_ = answer.head["recorded"] == true;
+  is_recorded_ = true;
   attempt_ = exact_text_member(answer.head, "attempt");
   co_return Status();
 }

@@ -23,14 +23,12 @@ Result<boost::json::object> ask_cluster_for_clearance(const ClearanceOptions& op
                           [](const NodeAnswer& each) { return each.status && reaches_majority(*each.status); }))
     std::erase_if(answers, [](const NodeAnswer& each) { return each.status && !reaches_majority(*each.status); });
   Result<boost::json::object> clearance;
-  // During an upgrade only some nodes have the route.
   for (const NodeAnswer& answer : answers) {
     if (!answer.status) continue;
     clearance = ask_clearance(answer.config, options.name);
     if (clearance || clearance.error().code == ErrorCode::already_exists) return clearance;
   }
-  return fail(clearance.error().code, "no node can tell; those of earlier versions cannot: {}",
-              clearance.error().message);
+  return fail(clearance.error().code, "no node can tell: {}", clearance.error().message);
 }
 
 int run_clearance_check(const ClearanceOptions& options) {

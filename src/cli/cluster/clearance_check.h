@@ -6,8 +6,7 @@
 
 namespace asterism {
 
-/// GET /clearance of that node, about the machine of that name. Errors: those of ask_node(); internal also from an
-/// earlier version.
+/// GET /clearance of that node, about the machine of that name. Errors: those of ask_node().
 Result<boost::json::object> ask_clearance(const NodeConfig& asked, const std::string& name);
 
 /// A line for each of the answer's obstacles; without `of_wipe` only for those against a stop.

@@ -111,7 +111,7 @@ Status run_stop(const DrainOptions& options) {
   if (hanging != nodes.end() && !options.force)
     return fail(ErrorCode::timeout, "{} does not answer, so it cannot be drained: --force stops {} without that",
                 hanging->name, config.name);
-  // An earlier version cannot tell, and --force does not wait for nodes that may hang.
+  // --force does not wait for nodes that may hang.
   const bool tells_of_disk = !options.force && !options.json;
   boost::json::object clearance;
   if (tells_of_disk) clearance = ask_clearance(config, config.name).value_or(boost::json::object());

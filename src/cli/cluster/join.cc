@@ -264,8 +264,6 @@ Result<NodePlace> place_at(const boost::json::object& object) {
 /// Takes the member's services, with their ports and settings. A port without TLS that the member has opened to other
 /// machines is opened here too.
 Status take_services(NodeConfig& config, const std::string& member_settings) {
-  // Earlier versions send none.
-  if (member_settings.empty()) return {};
   const auto member = parse_node_config(member_settings);
   if (!member) return fail(ErrorCode::unsupported, "the member's settings: {}", member.error().message);
   config.off = member->off;
@@ -316,7 +314,6 @@ Status take_settings(Joining& joining, const boost::json::object& said) {
     seed.rpc_port = static_cast<uint16_t>(port);
     config.seeds.push_back(std::move(seed));
   }
-  // A cluster of an earlier release takes one node. The other cores join when it has been upgraded.
   const uint32_t taken = config.place.is_witness ? 1 : required_number(said, "cores", cores_max).value_or(1);
   config.cores = std::max(config.cores, taken);
   std::ranges::move(members_of_new_machine(config, taken), std::back_inserter(config.seeds));
@@ -340,12 +337,6 @@ Status fetch_settings(Joining& joining) {
   }
   TRY(const boost::json::object said, ask_member(joining, joining.network(), HttpMethod::post, "/join/settings",
                                                  boost::json::serialize(body), join_begin_limit));
-  // An older member ignores the request to replace, and would add the node.
-  if (text_member(said, "replaces") != joining.options.replace)
-    return fail(ErrorCode::unsupported, "{} runs a version without --replace: join, then asterism node remove {}",
-                joining.member.to_string(), joining.options.replace);
-  if (joining.options.witness && !said.contains("witness"))
-    return fail(ErrorCode::unsupported, "{} runs a version without witnesses", joining.member.to_string());
   const auto before = load_node_config(joining.folder);
   TRY_STATUS(take_settings(joining, said));
   NodeConfig& config = joining.config;

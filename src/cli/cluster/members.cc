@@ -134,7 +134,6 @@ Status wait_for_replicas(const MemberCommandOptions& options) {
   int silent = 0;
   const auto outcome = look_until(any_time, [&]() -> std::optional<Status> {
     const auto problems = ask_problems(ask_status(options.data).value_or(std::vector<NodeAnswer>()));
-    if (!problems && problems.error().message.starts_with("it answered 404")) return Status();  // an older version
     silent = problems ? 0 : silent + 1;
     if (silent > silent_looks_most)
       return fail(ErrorCode::unavailable, "no node answers any more; replicas are made when the cluster runs");
@@ -290,8 +289,6 @@ Result<NodeConfig> new_node(const MemberCommandOptions& options, const boost::js
   config.data_folder = data + "/" + config.name;
   config.joined = true;
   config.stretched = false;
-  if (options.witness && count_at(status, "feature_level.active") < stretch_feature_level)
-    return fail(ErrorCode::unsupported, "a witness can join when all nodes run this version");
   if (options.witness) {
     config.place.datacenter = default_witness_datacenter;
     config.make_witness();
@@ -301,9 +298,7 @@ Result<NodeConfig> new_node(const MemberCommandOptions& options, const boost::js
   config.seeds.clear();
   config.cores = options.cores.value_or(config.cores);
   for (const NodeConfig& node : nodes) config.seeds.push_back(node.as_member());
-  // Below that level the other cores join later.
-  const bool takes_all = count_at(status, "feature_level.active") >= machines_feature_level;
-  std::ranges::move(members_of_new_machine(config, takes_all ? config.cores : 1), std::back_inserter(config.seeds));
+  std::ranges::move(members_of_new_machine(config, config.cores), std::back_inserter(config.seeds));
   std::ranges::sort(config.seeds, {}, &MemberConfig::id);
   TRY_STATUS(check_node_config(config));
   return config;

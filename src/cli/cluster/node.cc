@@ -66,10 +66,6 @@ void tell_of_cores_to_come(const NodeConfig& first) {
   size_t missing = 0;
   for (uint32_t core = 2; core <= first.cores; ++core) missing += !is_member(*status, further_name(first.name, core));
   if (missing == 0) return;
-  const boost::json::value* level = find_member(*status, "feature_level.active");
-  if (level != nullptr && level->is_int64() && level->get_int64() < machines_feature_level)
-    return print_line(
-        fmt::format("It gets {} once the feature level is {}", plural(missing, "more core"), machines_feature_level));
   print_line(
       fmt::format("It gets {} while it serves: asterism status shows the progress", plural(missing, "more core")));
 }

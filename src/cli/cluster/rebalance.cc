@@ -61,17 +61,12 @@ bool load_matters(const boost::json::object& seen) {
   return matters && matters->is_bool() && matters->get_bool();
 }
 
-/// A node of an earlier release is a machine of its own.
-std::string machine_name_in(const boost::json::object& node) {
-  return text_member(node, node.contains("machine_name") ? "machine_name" : "name");
-}
-
 std::vector<MachineBalance> machines_of(const boost::json::object& seen) {
   std::vector<MachineBalance> machines;
   for (const boost::json::value& value : array_member(seen, "nodes")) {
     if (!value.is_object()) continue;
     const boost::json::object& node = value.get_object();
-    const std::string name = machine_name_in(node);
+    const std::string name = text_member(node, "machine_name");
     auto machine = std::ranges::find(machines, name, &MachineBalance::name);
     if (machine == machines.end()) machine = machines.insert(machine, {.name = name});
     ++machine->cores;

@@ -91,9 +91,6 @@ Result<boost::json::object> ask_for_rescue(const RescueOptions& options, const N
   auto answer = post_to_node(survivor, "/rescue", rescue_answer_limit, boost::json::serialize(body));
   if (answer) return answer;
   const Error& error = answer.error();
-  if (error.message.starts_with("it answered 404"))
-    return fail(ErrorCode::unsupported, "{} runs an earlier version: upgrade and restart the machines that are left",
-                survivor.name);
   const bool is_refused = error.code == ErrorCode::already_exists || error.code == ErrorCode::unauthorized;
   if (is_refused) return answer;
   return fail(error.code, "the rescue through {} was interrupted: {}. Run this again, and it goes on", survivor.name,

@@ -33,15 +33,7 @@ const boost::json::object* object_at(const boost::json::object* in, std::string_
   return found != nullptr ? found->if_object() : nullptr;
 }
 
-/// Of the freshest node that counts them, which during an upgrade need not be the freshest one.
-const boost::json::object* leaderless_counts(const std::vector<NodeAnswer>& answers) {
-  const boost::json::object* counts = object_at(freshest(answers), "leaderless");
-  for (const NodeAnswer& answer : answers)
-    if (counts == nullptr && answer.status) counts = object_at(&*answer.status, "leaderless");
-  return counts;
-}
-
-std::string service_line(const ServiceRow& row, size_t name_width, bool shows_loop) {
+std::string service_line(const ServiceRow& row, size_t name_width) {
   std::string line = fmt::format("{:<{}}", row.name, name_width);
   for (const RateField& field : rate_fields) {
     const double value = row.traffic.*field.value;
@@ -49,8 +41,7 @@ std::string service_line(const ServiceRow& row, size_t name_width, bool shows_lo
         fmt::format("{:>{}}", field.is_latency && value == 0 ? "-" : field.text(value), rate_width);
     line += field.value == &TrafficRates::errors_s && value > 0 ? coloured(cell, Colour::red) : cell;
   }
-  const std::optional<double>& loop = row.traffic.loop_percent;
-  if (shows_loop) line += fmt::format("{:>{}}", loop ? fmt::format("{:.1f}", *loop) : "-", rate_width);
+  line += fmt::format("{:>{}.1f}", row.traffic.loop_percent, rate_width);
   if (!row.leaderless && !row.holdings) return line;
   const std::string cell =
       fmt::format("{:>{}}", row.leaderless ? std::to_string(*row.leaderless) : "-", leaderless_width);
@@ -75,14 +66,14 @@ TrafficRates& TrafficRates::operator+=(const TrafficRates& other) {
     double& own = this->*field.value;
     own = field.is_latency ? std::max(own, other.*field.value) : own + other.*field.value;
   }
-  if (other.loop_percent) loop_percent = loop_percent.value_or(0) + *other.loop_percent;
+  loop_percent += other.loop_percent;
   return *this;
 }
 
 boost::json::object TrafficRates::json() const {
   boost::json::object out;
   for (const RateField& field : rate_fields) out[field.key] = this->*field.value;
-  if (loop_percent) out["loop_percent"] = *loop_percent;
+  out["loop_percent"] = loop_percent;
   return out;
 }
 
@@ -104,7 +95,7 @@ std::vector<ServiceRow> service_rows(const std::vector<NodeAnswer>& answers, con
       if (told.is_object()) row->traffic += TrafficRates::from(told.get_object());
     }
   }
-  const boost::json::object* leaderless = leaderless_counts(answers);
+  const boost::json::object* leaderless = object_at(freshest(answers), "leaderless");
   for (ServiceRow& row : rows) {
     if (leaderless != nullptr && leaderless->contains(row.name)) row.leaderless = integer_member(*leaderless, row.name);
     if (const boost::json::object* held = object_at(&holdings, row.name)) row.holdings = *held;
@@ -119,13 +110,10 @@ std::vector<std::string> service_lines(const std::vector<ServiceRow>& rows) {
   for (const ServiceRow& row : rows) name_width = std::max(name_width, row.name.size());
   std::string header = fmt::format("{:<{}}", first_heading, name_width);
   for (const RateField& field : rate_fields) header += fmt::format("{:>{}}", field.heading, rate_width);
-  const bool shows_loop =
-      std::ranges::any_of(rows, [](const ServiceRow& row) { return row.traffic.loop_percent.has_value(); });
-  if (shows_loop) header += fmt::format("{:>{}}", "loop%", rate_width);
-  header += fmt::format("{:>{}}", "leaderless", leaderless_width);
+  header += fmt::format("{:>{}}{:>{}}", "loop%", rate_width, "leaderless", leaderless_width);
   if (std::ranges::any_of(rows, [](const ServiceRow& row) { return row.holdings.has_value(); })) header += "  holds";
   std::vector<std::string> lines{dim(header)};
-  for (const ServiceRow& row : rows) lines.push_back(service_line(row, name_width, shows_loop));
+  for (const ServiceRow& row : rows) lines.push_back(service_line(row, name_width));
   return lines;
 }
 

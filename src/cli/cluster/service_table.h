@@ -8,15 +8,15 @@ namespace asterism {
 /// As node/traffic_window.h reports them.
 struct TrafficRates {
   double requests_s = 0, errors_s = 0, received_bytes_s = 0, sent_bytes_s = 0;
-  double median_ms = 0, slow_ms = 0;     // of several nodes: the highest
-  std::optional<double> loop_percent{};  // earlier releases do not report it
+  double median_ms = 0, slow_ms = 0;  // of several nodes: the highest
+  double loop_percent = 0;
 
   static TrafficRates from(const boost::json::object& told);
   TrafficRates& operator+=(const TrafficRates& other);
   boost::json::object json() const;
 };
 
-/// Of all services of one node. Empty if it does not answer, or is of a release that does not count them.
+/// Of all services of one node. Empty if it does not answer.
 std::optional<TrafficRates> traffic_of(const NodeAnswer& answer);
 
 struct ServiceRow {

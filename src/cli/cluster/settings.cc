@@ -20,8 +20,7 @@ Result<boost::json::object> read_settings(const std::string& data) {
   const boost::json::object* fresh = freshest(answers);
   if (!fresh) return fail(ErrorCode::unavailable, "no node answers: start the cluster with asterism up");
   const boost::json::value* settings = fresh->if_contains("settings");
-  if (!settings || !settings->is_object())
-    return fail(ErrorCode::unsupported, "the nodes run an older version, which has no settings");
+  if (!settings || !settings->is_object()) return fail(ErrorCode::corrupt, "the node's status lacks the settings");
   return settings->get_object();
 }
 

@@ -139,7 +139,7 @@ void print_least_free_disk(const std::vector<NodeAnswer>& answers) {
     const int64_t mib = free->get_int64() >> 20;
     if (!least || mib < least->first) least = {mib, answer.config.name};
   }
-  if (!least) return;  // nodes of earlier versions do not tell
+  if (!least) return;
   const auto& [mib, name] = *least;
   const std::string amount = mib < 10 << 10 ? fmt::format("{} MiB", mib) : fmt::format("{} GiB", mib >> 10);
   print_line(fmt::format("  {} {} on {}", dim("least free disk"), amount, name));

@@ -34,16 +34,15 @@ struct Column {
   const char* json;  // null: JSON has the value in "traffic"
   std::string (*text)(double);
   std::optional<double> NodeSample::* value;
-  bool needs_traffic = false;  // it is left out if all nodes are of a release that counts only CQL
 };
 
 constexpr Column top_columns[] = {
     {"up", 5, 3, "uptime_s", short_age, &NodeSample::uptime_s},
     {"cpu%", 5, 0, "cpu_percent", short_amount, &NodeSample::cpu_percent},
     {"mem", 5, 0, "resident_bytes", short_bytes, &NodeSample::memory_bytes},
-    {"req/s", 6, 0, nullptr, short_amount, &NodeSample::requests_s, true},
-    {"err/s", 6, 0, nullptr, short_amount, &NodeSample::errors_s, true},
-    {"net/s", 6, 0, nullptr, short_bytes, &NodeSample::bytes_s, true},
+    {"req/s", 6, 0, nullptr, short_amount, &NodeSample::requests_s},
+    {"err/s", 6, 0, nullptr, short_amount, &NodeSample::errors_s},
+    {"net/s", 6, 0, nullptr, short_bytes, &NodeSample::bytes_s},
     {"reads", 6, 1, "reads_s", short_amount, &NodeSample::reads_s},
     {"writes", 7, 1, "writes_s", short_amount, &NodeSample::writes_s},
     {"fail", 5, 4, "failures_s", short_amount, &NodeSample::failures_s},
@@ -59,12 +58,10 @@ constexpr size_t state_width = 8;
 /// On a low screen the services are left out before fewer nodes than this are shown.
 constexpr size_t node_rows_min = 3;
 
-std::vector<const Column*> columns_for(size_t room, bool has_traffic, bool has_free_bytes) {
+std::vector<const Column*> columns_for(size_t room) {
   std::vector<const Column*> chosen;
   size_t width = 0;
   for (const Column& column : top_columns) {
-    if (column.needs_traffic && !has_traffic) continue;
-    if (column.value == &NodeSample::free_bytes && !has_free_bytes) continue;  // earlier releases do not tell it
     chosen.push_back(&column);
     width += column.width;
   }
@@ -141,13 +138,13 @@ void TopView::take(const std::vector<NodeAnswer>& answers, Instant now) {
     node.reads_s = number_at(status, "load.reads_s");
     node.writes_s = number_at(status, "load.writes_s");
     node.failures_s = number_at(status, "load.failures_s");
-    node.median_ms = node.statement_median_ms = number_at(status, "load.median_ms");
-    node.slow_ms = node.statement_slow_ms = number_at(status, "load.slow_ms");
+    node.statement_median_ms = number_at(status, "load.median_ms");
+    node.statement_slow_ms = number_at(status, "load.slow_ms");
     node.lag_ms = number_at(status, "load.loop_lag_ms");
     node.connections = number_at(status, "load.connections");
     node.hints = number_at(status, "load.hints");
     if (const auto traffic = traffic_of(answer)) take_traffic(node, *traffic);
-    requests += node.requests_s.value_or(node.reads_s.value_or(0) + node.writes_s.value_or(0));
+    requests += node.requests_s.value_or(0);
     const auto cpu_s = number_at(status, "load.cpu_s");
     if (!cpu_s) continue;
     const auto known = before_.find(node.name);
@@ -246,9 +243,7 @@ std::string TopView::frame(TerminalSize size, bool keys) const {
   size_t name_width = 5;
   for (const NodeSample& node : nodes_) name_width = std::max(name_width, node.name.size() + 1);
   const size_t fixed = name_width + state_width;
-  const bool has_free_bytes =
-      std::ranges::any_of(nodes_, [](const NodeSample& node) { return node.free_bytes.has_value(); });
-  const auto chosen = columns_for(size.columns > fixed ? size.columns - fixed : 0, !services_.empty(), has_free_bytes);
+  const auto chosen = columns_for(size.columns > fixed ? size.columns - fixed : 0);
   std::string header = fmt::format("{:<{}}{:<{}}", "node", name_width, "state", state_width);
   for (const Column* column : chosen) header += fmt::format("{:>{}}", column->name, column->width);
   lines.push_back(dim(header));

@@ -16,7 +16,7 @@ struct NodeSample {
   std::optional<double> reads_s, writes_s, failures_s;
   std::optional<double> statement_median_ms, statement_slow_ms;
   std::optional<double> lag_ms, connections, hints;
-  /// Of all services, and the columns that show it. The latencies of an earlier release are those of statements.
+  /// Of all services, and the columns that show it.
   std::optional<TrafficRates> traffic;
   std::optional<double> requests_s, errors_s, bytes_s, median_ms, slow_ms;
 };

@@ -161,7 +161,8 @@ void add_serve(CLI::App& app, Chosen& chosen) {
   serve->add_option("--log-level", options->log_level, "The least level that is logged (info)")
       ->check(CLI::IsMember({"debug", "info", "warning", "error"}));
   serve->add_option("--most-feature-level", options->most_feature_level, "The feature level does not rise beyond it")
-      ->check(CLI::Range(first_feature_level, newest_feature_level));
+      ->check(CLI::Range(floor_feature_level, newest_feature_level).description(""))
+      ->type_name("LEVEL");
   serve->add_option("--http-port", cluster.http_port, "Port for HTTP (7070)")->check(ports);
   serve->add_option("--rpc-port", cluster.rpc_port, "Port between nodes (7000)")->check(ports);
   serve->add_option("--greeting-port", options->greeting_port, "Port on which replicas find their cluster (7001)")

@@ -116,8 +116,6 @@ class Coordinator final : public group::MigratingMachine {
   Result<Bytes> apply(const group::Entry& entry) override;
   Status restore(BytesView) override { return {}; }
   group::StoredMap* stored_map() override { return &map_; }
-  bool needs_blobs() const override { return false; }
-  Result<Bytes> export_blob() const override { return fail(ErrorCode::unsupported, "no blob is written"); }
   Status import_blob(BytesView blob) override { return stored_.import_blob(blob); }
   std::optional<Error> failure() const override;
 

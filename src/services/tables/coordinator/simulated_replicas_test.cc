@@ -70,7 +70,7 @@ void SimulatedReplicas::add_third(size_t tokens) {
   NodeInfo added = node(2).member.info(2);
   added.host_id = Bytes(16, 2);
   added.tokens = joining_tokens(node(0).cluster.ring(), added.place, tokens, {2});
-  propose(ClusterState::section_name, ClusterState::add_node_command(added));
+  propose(ClusterState::section_name, ClusterState::change_members_command({.comes = {{added}}}));
   const auto knows = [&] {
     return !ready(2) || (node(2).cluster.node(added.id) != nullptr && node(0).member.liveness.up(added.id));
   };

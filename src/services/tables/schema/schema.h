@@ -18,7 +18,7 @@
 
 namespace asterism::tables {
 
-/// A copy of the option `cdc` that no client sees. Nodes of feature level 19 read it in place of `cdc`.
+/// A copy of the option `cdc` that no client sees. Nodes of the last release read it in place of `cdc`.
 inline constexpr std::string_view cdc_feed_option = "cdc_feed";
 
 enum class ColumnKind : uint8_t { partition_key = 0, clustering = 1, static_ = 2, regular = 3 };
