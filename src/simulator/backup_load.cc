@@ -122,8 +122,12 @@ class BackupLoad final : public Workload {
   /// Goes on with the first service that is not finished.
   Task<Status> resume_restore() {
     if (!nodes_.all_serving()) co_return fail(ErrorCode::unavailable, "a node is down");
-    if (finished_ < services_.size())
-      CO_TRY_STATUS(co_await ask({{"do", "begin"}, {"restore", simulated_restore_id}, {"progress", nullptr}}));
+    std::string attempt;
+    if (finished_ < services_.size()) {
+      CO_TRY(const BackupMessage begun,
+             co_await ask({{"do", "begin"}, {"restore", simulated_restore_id}, {"progress", nullptr}}));
+      attempt = exact_text_member(begun.head, "attempt");
+    }
     for (; finished_ < services_.size(); ++finished_) {
       for (const Part& part : services_[finished_].parts | std::views::reverse) {
         CO_TRY(BackupMessage session, co_await ask({{"do", "restore"},
@@ -131,7 +135,8 @@ class BackupLoad final : public Workload {
                                                     {"part", part.name},
                                                     {"home", part.home},
                                                     {"replace", true},
-                                                    {"restore", simulated_restore_id}}));
+                                                    {"restore", simulated_restore_id},
+                                                    {"attempt", attempt}}));
         CO_TRY_STATUS(co_await write(std::move(session.head), part.records));
       }
     }

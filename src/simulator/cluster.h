@@ -20,9 +20,6 @@ class ClientProcess final : public sim::Process {
   std::vector<std::shared_ptr<void>> kept_;
 };
 
-/// Of the oldest release that has all services.
-inline constexpr FeatureLevel services_feature_level = 17;
-
 struct ClusterShape {
   uint32_t nodes = 3;
   uint32_t clients = 2;

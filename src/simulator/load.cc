@@ -357,10 +357,7 @@ Task<void> Load::journal_request(Worker& worker) {
 /// Raises the replication factor of "growing", and lowers it again, also while its shards still move.
 Task<void> Load::grow(Worker& worker) {
   co_await replicate(worker, plan_.growing_to);
-  // Below that level, lowering it may lose rows.
-  Node* node = cluster_.freshest();
-  if (node != nullptr && node->cluster().level() >= filled_replicas_feature_level)
-    co_await replicate(worker, plan_.growing_from);
+  co_await replicate(worker, plan_.growing_from);
   --working_;
 }
 

@@ -55,7 +55,7 @@ class MaintenanceRun final : public AllServicesRun {
   explicit MaintenanceRun(const RunOptions& options)
       : AllServicesRun(for_maintenance(options),
                        {.between_datacenters = maintenance_link_delay,
-                        .founders_level = options.seed % 3 == 0 ? services_feature_level : newest_feature_level,
+                        .founders_level = options.seed % 3 == 0 ? floor_feature_level : newest_feature_level,
                         .idle_services = choose_idle_services(options)}) {}
 
  private:

@@ -127,7 +127,7 @@ Task<void> MemberLoad::work() {
     if (step.what == MemberStep::upgrade) upgrade_is_due = false;
     if (step.what != MemberStep::upgrade && step.what != MemberStep::rebalance) co_await wait_for_replicas();
   }
-  // Final checks use what only the newest release has, such as S3.
+  // Final checks use what only the newest release has.
   if (upgrade_is_due && !verdict_.failed()) co_await upgrade();
   working_ = false;
 }
@@ -248,16 +248,12 @@ Task<void> MemberLoad::rebalance(MemberPlan::Step step) {
     if (state != nullptr && !state->nodes().contains(id)) co_return;
     if (state != nullptr) {
       const std::vector<int64_t> tokens = other_tokens(state->nodes().at(id).tokens);
-      const FeatureLevel level = state->level();
       const std::optional<size_t> aside = bystander(*state, id, tokens);
       if (random_.chance(0.7))
         delay_news(aside && random_.chance(0.8) ? *aside : cluster_.some_node(random_),
                    sim::random_between(random_, 200ms, 5s));
       const bool taken =
           co_await ask([id, tokens](Node& node, Instant deadline) { return node.move_tokens(id, tokens, deadline); });
-      if (taken && level < balance_feature_level && freshest() != nullptr &&
-          freshest()->level() < balance_feature_level)
-        co_return verdict_.fail("tokens moved at a feature level that does not know of it");
       state = freshest();
       const bool begun = state != nullptr && state->change() && state->change()->moves == id;
       if (taken || begun) break;

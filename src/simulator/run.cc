@@ -87,14 +87,14 @@ bool choose_definitions(sim::SeededRandom random, const Defects& defects) {
   return defects.has(defect::end_unknown_groups) || random.chance(definitions_share);
 }
 
-/// Nodes that are upgraded begin as the first release, which has tables only, or as one with all services.
+/// Nodes that are upgraded begin at the last release's feature level.
 MemberPlan choose_members(Random& random, ClusterShape& shape) {
   MemberPlan plan;
   if (random.chance(members_share))
     plan = MemberPlan::from(random);
   else if (random.chance(lone_upgrades_share))
     plan.steps.push_back({MemberStep::upgrade, std::nullopt});
-  if (plan.upgrades()) shape.founders_level = random.chance(0.25) ? first_feature_level : services_feature_level;
+  if (plan.upgrades()) shape.founders_level = floor_feature_level;
   return plan;
 }
 
@@ -146,7 +146,7 @@ class Run {
   std::unique_ptr<sim::Nemesis> nemesis_;
   std::unique_ptr<DiskDamage> damage_;
   std::unique_ptr<MemberLoad> members_;
-  bool has_services_ = false, has_splits_ = false;
+  bool has_splits_ = false;
   uint64_t purged_ = 0;
 };
 
@@ -431,7 +431,6 @@ bool Run::add_restore(sim::SeededRandom random) {
 
 void Run::add_workloads(const LoadPlan& plan, const RegisterPlan& registers, bool has_definitions) {
   workloads_.push_back(std::make_unique<RegisterLoad>(*cluster_, verdict_, registers));
-  if (!has_services_) return;
   workloads_.push_back(std::make_unique<ConditionalLoad>(*cluster_, verdict_, plan));
   add_service_workloads(simulation_.stream(83));
   if (has_definitions) {
@@ -457,7 +456,7 @@ void Run::check_services() {
     if (!await("the final check of " + workload->describe(), workload->final_check(), check_limit)) return;
   const bool has_flipped_bits = damage_ && damage_->flips() > 0;
   const Instant repaired_by = simulation_.now() + (has_flipped_bits ? repair_limit : Duration{0});
-  if (has_services_) await("a comparison of services", compare_services(repaired_by), check_limit);
+  await("a comparison of services", compare_services(repaired_by), check_limit);
 }
 
 /// The workloads' commands are short, so only short slices make them give way. No planted bug needs that.
@@ -508,9 +507,8 @@ void Run::all() {
   if (options_.defects.has(defect::trust_own_clock)) faults.wrong_clock = 2s;
   sim::SeededRandom purge_random = simulation_.stream(81);
   const bool purges = choose_purges(purge_random, plan, shape.tuning, faults);
-  has_services_ = shape.founders_level >= services_feature_level;
   // Some of the definitions have one replica.
-  const bool has_definitions = has_services_ && !damage && choose_definitions(simulation_.stream(91), options_.defects);
+  const bool has_definitions = !damage && choose_definitions(simulation_.stream(91), options_.defects);
   // Batches of the log's workload have 70 to 150 bytes.
   shape.tuning.referenced_bytes_min = simulation_.stream(92).between(1, 250);
   shape.slice_work = choose_slice_work(simulation_.stream(140), options_.defects);

@@ -15,7 +15,6 @@ constexpr uint16_t tapped_rpc_port = 7000, tapped_cql_port = 9042, tapped_miners
 std::string_view name_of_method(uint32_t method) {
   constexpr std::pair<uint32_t, std::string_view> names[] = {{rpc_method::metadata_propose, "proposal"},
                                                              {rpc_method::group_propose, "proposal"},
-                                                             {rpc_method::group_propose_since, "proposal"},
                                                              {rpc_method::group_ask, "question"},
                                                              {rpc_method::group_loads, "load survey"},
                                                              {100, "write"},

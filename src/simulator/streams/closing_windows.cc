@@ -76,18 +76,15 @@ class ClosingWindowsLoad final : public Workload {
 
   Task<void> set_up() override {
     co_await insist("the topic ticks", [this] { return create_topic(); });
-    for (const std::string& text : tick_definitions())
-      if (!is_refused_) co_await insist(text, [&] { return define(text); });
+    for (const std::string& text : tick_definitions()) co_await insist(text, [&] { return run(text); });
   }
 
   void start() override {
-    if (is_refused_) return;
     add_client(0, produce_until_stopped());
     add_client(0, watch());
   }
 
   Task<void> final_check() override {
-    if (is_refused_) co_return;
     const int64_t end = clock_ + 100;
     for (int32_t partition = 0; partition < tick_partitions; ++partition)
       co_await insist("the last ticks", [&] { return produce(partition, {end + 100, end + 100}); });
@@ -168,13 +165,6 @@ class ClosingWindowsLoad final : public Workload {
     co_return NumberRows();
   }
 
-  Task<Result<NumberRows>> define(std::string text) {
-    Result<NumberRows> done = co_await run(std::move(text));
-    // Some runs begin with nodes of an earlier release.
-    is_refused_ = !done && done.error().message.contains("needs feature level");
-    co_return is_refused_ ? NumberRows() : std::move(done);
-  }
-
   Task<Result<NumberRows>> run(std::string text) {
     co_return co_await with_timeout(ticks_patience, query(std::move(text)));
   }
@@ -224,7 +214,6 @@ class ClosingWindowsLoad final : public Workload {
     co_return fail(ErrorCode::unavailable, "the partition's leader was not found");
   }
 
-  bool is_refused_ = false;
   int64_t clock_ = first_tick;
   std::array<size_t, tick_partitions> leaders_{};
   std::map<std::string, TickWindows> seen_;

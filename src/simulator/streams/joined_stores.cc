@@ -41,11 +41,6 @@ class JoinedStoresLoad final : public Workload {
   }
 
   Task<void> set_up() override {
-    const Result<Rows> probe =
-        co_await sql("CREATE TABLE IF NOT EXISTS carts (customer int, amount int) WITH (keys = 'cart:*')");
-    // Some runs keep nodes of an earlier release.
-    is_refused_ = !probe && probe.error().message.contains("needs feature level");
-    if (is_refused_) co_return;
     for (const char* text : {"CREATE KEYSPACE IF NOT EXISTS joined WITH replication = {'class': 'SimpleStrategy', "
                              "'replication_factor': 3}",
                              "CREATE TABLE IF NOT EXISTS joined.customers (id int PRIMARY KEY, city text)",
@@ -56,16 +51,13 @@ class JoinedStoresLoad final : public Workload {
     if (has_database_) co_await insist("views of a database's log", [this] { return follow_log(); });
   }
 
-  void start() override {
-    if (!is_refused_) add_client(0, work());
-  }
+  void start() override { add_client(0, work()); }
 
   Task<void> change_late() override {
-    for (int i = 0; i < 10 && !is_refused_; ++i) (void)co_await write();
+    for (int i = 0; i < 10; ++i) (void)co_await write();
   }
 
   Task<void> final_check() override {
-    if (is_refused_) co_return;
     co_await sleep_for(joined_ttl_s * 1s + 1s);
     co_await insist("the comparison of views over all stores", [this] { return compare(); });
   }
@@ -250,7 +242,6 @@ class JoinedStoresLoad final : public Workload {
   SimulatedCluster& nodes_;
   Session& cql_;
   const bool has_database_;
-  bool is_refused_ = false;
   uint64_t orders_ = 0;
   std::optional<uint64_t> last_unlogged_;  // the last order before follow_log() had succeeded
 };

@@ -69,11 +69,8 @@ class LostHistoryLoad final : public Workload {
   /// A table lies in another flow than the view of a topic.
   Task<Result<int64_t>> check_new_view() {
     const std::string name = fmt::format("joined{}", ++views_);
-    const Result<int64_t> created =
-        co_await run(fmt::format("CREATE MATERIALIZED VIEW {} AS SELECT count FROM history_count, one_row", name));
-    // Some runs keep nodes of an earlier release, beside which such a view is refused.
-    if (!created && created.error().message.contains("needs feature level")) co_return 0;
-    CO_TRY_STATUS(created);
+    CO_TRY_STATUS(
+        co_await run(fmt::format("CREATE MATERIALIZED VIEW {} AS SELECT count FROM history_count, one_row", name)));
     CO_TRY(const int64_t count, co_await run("TABLE " + name));
     expect_counted(count, "a new view of its view");
     co_return co_await run("DROP MATERIALIZED VIEW " + name);
