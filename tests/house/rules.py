@@ -483,6 +483,48 @@ def changed_numbers(tree: Tree, pinned: str) -> list[str]:
     return wrong
 
 
+FLOOR_FILE = "src/engine/cluster/feature_level.h"
+FLOOR_CALLERS = {"src/engine/cluster/member.cc", "src/engine/cluster/rpc.cc", "src/front/config/node_config.cc"}
+
+
+def is_replay(name: str) -> bool:
+    """Files that apply entries of earlier feature levels, and their tests."""
+    return re.search(r"(^|_)replay(_test)?$", pathlib.Path(name).stem) is not None
+
+
+def old_level_gates(tree: Tree) -> list[str]:
+    """Only replay tells the floor's feature level from those below it. Tests may check that a cluster is at the floor."""
+    floor = int(re.search(r"floor_feature_level = (\d+)", tree.text(FLOOR_FILE))[1])
+    number = "(?:" + "|".join(map(str, range(floor, 0, -1))) + r")u?\b(?![.'])"
+    constants = {"floor_feature_level"}
+    for name in filter(is_replay, tree.sources()):
+        for declaration in re.findall(r"constexpr FeatureLevel (\w+ = [^;]*);", tree.text(name) * name.endswith(".h")):
+            constants.update(re.findall(r"(\w+) =", declaration))
+    constant = r"(?:\w+::)*(?:" + "|".join(sorted(constants)) + r")\b"
+    level = r"(?:\blevel(?:\(\)|_\b)|\b(?:caller|stage_?|command)\.level\b|\b\w*founders_level(?:\(\))?)"
+    compares, call = r" (?:[<>]=?|[=!]=) ", r"\b(?:check_active|wait_for_level)\("
+    everywhere = [rf"\bFeatureLevel \w+ = {number}", rf"feature_level = {number}", rf"{level}{compares}{number}",
+                  rf"\b{number}{compares}[\w.()>-]*{level}", rf"{call}{number}", r"_feature_level - \d"]
+    in_product = [rf"{compares}{constant}", rf"\b{constant}{compares}", rf"{call}{constant}"]
+    wrong = []
+    for name in tree.sources():
+        if name == FLOOR_FILE or is_replay(name):
+            continue
+        forms = everywhere + ([] if is_equipment(name) else in_product + [r"is_below_floor"] * (name not in FLOOR_CALLERS))
+        gate = re.compile("|".join(forms))
+        wrong += [f"{name}:{at}: all code but replay assumes feature level {floor}: {line.strip()[:80]}"
+                  for at, line in enumerate(tree.text(name).splitlines(), 1) if re.search("level|Level|_active|floor", line)
+                  if gate.search(line.split("// ")[0])]
+    return wrong
+
+
+def levels_in_the_manual(tree: Tree) -> list[str]:
+    """Users need the number of a feature level only for an upgrade."""
+    pages = [name for name in manual_pages(tree) if not name.startswith(("docs/internals/", "docs/operate/upgrade.md"))]
+    return [f"{name}: names {' '.join(found.split())}" for name in pages
+            for found in re.findall(r"\blevels?\s+\d+\b|feature.level`?[^\n.]{0,40}\b(?:19|2\d)\b", tree.text(name), re.I)]
+
+
 # In pieces, so that this file passes its own test.
 FORBIDDEN = {
     "an absolute path of one machine": re.compile(r"(?<![\w.~}$-])/(" + "work|root|" + r"home/\w+)/"),

@@ -81,6 +81,26 @@ def test_a_stored_number_that_changes(plant, enumerators, wrong):
     assert len(found) == len(wrong) and all(part in line for part, line in zip(wrong, found)), found
 
 
+@pytest.mark.parametrize("gate", [
+    "inline constexpr FeatureLevel packs = 18;", "constexpr uint32_t shards_feature_level = 19;",
+    "if (cluster.level() >= 9) return;", "return 17 < member.cluster.level();", "if (call.caller.level == 18) return;",
+    "TRY_STATUS(cluster.check_active(5));", "co_await wait_for_level(floor_feature_level);",
+    "if (level < newest_feature_level - 1) return;", "if (at < floor_feature_level) return;",
+    "if (at >= replay::packs_level) return;", "if (is_below_floor(at)) return;"])
+def test_a_gate_of_an_old_level(plant, gate):
+    tree = plant({rules.FLOOR_FILE: "inline constexpr FeatureLevel floor_feature_level = 19;\n",
+                  "src/services/queues/replay.h": "inline constexpr FeatureLevel packs_level = 18;\n",
+                  "src/services/queues/store_replay.cc": gate + "\n", "src/services/queues/store.cc": gate + "\n",
+                  "src/services/queues/cut.cc": "constexpr FeatureLevel cut_feature_level = 20;\nbool has = level() >= 20;\n"})
+    assert [line.split(":")[0] for line in rules.old_level_gates(tree)] == ["src/services/queues/store.cc"]
+
+
+def test_a_level_in_the_manual(plant):
+    tree = plant({name: "It needs feature level\n18.\n"
+                  for name in ("docs/services/keys.md", "docs/operate/upgrade.md", "docs/internals/keys.md")})
+    assert rules.levels_in_the_manual(tree) == ["docs/services/keys.md: names level 18"]
+
+
 def test_services_that_know_one_another(plant):
     tree = plant({"src/services/log/a.cc": '#include "services/tables/b.h"\n', "src/services/tables/b.h": ""})
     assert "services do not know one another" in rules.wrong_includes(tree)[0]
