@@ -45,7 +45,7 @@ def test_it_is_the_first_page_and_names_every_service_as_the_manual_does(page, c
     assert f"127.0.0.2:{cluster.nodes[1]['postgresql']}" in page.texts(".clients td[data-label=address]")
     page.click(".clients td a", "Ledgers")
     assert page.text(".top nav a[aria-current=page]") == "Ledgers"
-    page.open(cluster.nodes[1]["address"], cluster.nodes[1]["http"], "/#sky")
+    page.open(cluster.nodes[1]["address"], cluster.nodes[1]["http"], "/#cluster")
     assert page.text(".top nav a[aria-current=page]") == "Cluster"
     assert page.complaints() == []
 

@@ -36,6 +36,108 @@ def logs_in(cluster, user, password, node=0, port="postgresql", dbname="postgres
         return False
 
 
+def is_superuser(cluster, user, password):
+    return sql(cluster, "SHOW is_superuser", **ADMIN | {"user": user, "password": password}) == "on"
+
+
+def test_a_role_of_sql_logs_in_everywhere_until_it_expires(cluster):
+    sql(cluster, "CREATE USER shop PASSWORD 'first'", **ADMIN)
+    assert all(logs_in(cluster, "shop", "first", node, port) for node in range(3) for port in ("postgresql", REPLICA))
+    assert not logs_in(cluster, "shop", "other")
+    with pytest.raises(psycopg.OperationalError, match="does not exist"):
+        logs_in(cluster, "shop", "first", dbname="not_created_by_a_login")
+    sql(cluster, "ALTER ROLE shop PASSWORD 'second'", **ADMIN | {"user": "shop", "password": "first"})
+    settled(cluster)
+    must(cluster, "db", "switchover")
+    assert logs_in(cluster, "shop", "second") and not logs_in(cluster, "shop", "first")
+    sql(cluster, "ALTER ROLE shop VALID UNTIL '2001-01-01'", **ADMIN)
+    assert not logs_in(cluster, "shop", "second")
+    sql(cluster, "ALTER ROLE shop VALID UNTIL 'infinity' NOLOGIN", **ADMIN)
+    with pytest.raises(psycopg.OperationalError, match="not permitted to log in"):
+        logs_in(cluster, "shop", "second")
+    sql(cluster, "DROP ROLE shop", **ADMIN)
+    assert not logs_in(cluster, "shop", "second")
+
+
+def test_a_password_of_md5_logs_in(cluster):
+    sql(cluster, f"CREATE USER old PASSWORD 'md5{hashlib.md5(b'secretold').hexdigest()}'", **ADMIN)
+    assert logs_in(cluster, "old", "secret") and not logs_in(cluster, "old", "other")
+
+
+def test_it_replaces_the_users_password_until_that_user_changes(cluster):
+    with connect(cluster, 1, **ADMIN) as admin:
+        cql(cluster, "CREATE ROLE app WITH LOGIN = true AND PASSWORD = 'of the cluster'")
+        admin.execute("CREATE USER app VALID UNTIL '2001-01-01'")
+        assert not logs_in(cluster, "app", "of the cluster")
+        admin.execute("ALTER ROLE app VALID UNTIL 'infinity' PASSWORD 'of sql'")
+        assert logs_in(cluster, "app", "of sql") and not logs_in(cluster, "app", "of the cluster")
+        with connect(cluster, **ADMIN | {"user": "app", "password": "of sql"}) as session:
+            cql(cluster, "ALTER ROLE app WITH PASSWORD = 'renewed'")
+            with pytest.raises(psycopg.OperationalError):
+                session.execute("SELECT 1")
+        for port in REPLICA, "postgresql":
+            assert logs_in(cluster, "app", "renewed", 2, port) and not logs_in(cluster, "app", "of sql", 2, port)
+        admin.execute("ALTER ROLE app PASSWORD 'of sql'")
+        assert logs_in(cluster, "app", "of sql")
+        cql(cluster, "DROP ROLE app")
+        assert not logs_in(cluster, "app", "of sql")
+
+
+def test_an_open_change_of_the_role_holds_up_nobody_and_keeps_no_password(cluster):
+    cql(cluster, "CREATE ROLE slow WITH LOGIN = true AND PASSWORD = 'of the cluster'")
+    sql(cluster, "CREATE USER slow PASSWORD 'of sql'", **ADMIN)
+    with connect(cluster, **ADMIN) as admin, admin.transaction():
+        admin.execute("ALTER ROLE slow CONNECTION LIMIT 9")
+        cql(cluster, "DROP ROLE slow")
+        assert not logs_in(cluster, "slow", "of sql")
+        assert sql(cluster, "SELECT 1", **ADMIN) == 1
+    has_none = "SELECT rolpassword IS NULL FROM pg_authid WHERE rolname = 'slow'"
+    wait_until(lambda: sql(cluster, has_none, **ADMIN), 20, "the password to be removed")
+
+
+def test_it_never_confers_the_users_right_of_superuser(cluster):
+    cql(cluster, "CREATE ROLE grace WITH LOGIN = true AND SUPERUSER = true AND PASSWORD = 'of the cluster'")
+    assert is_superuser(cluster, "grace", "of the cluster")
+    sql(cluster, "ALTER ROLE grace PASSWORD 'of sql'", **ADMIN)
+    with connect(cluster, **ADMIN | {"user": "grace", "password": "of sql"}) as session:
+        assert session.execute("SHOW is_superuser").fetchone() == ("off",)
+        session.execute("ALTER ROLE grace PASSWORD NULL")
+        assert is_superuser(cluster, "grace", "of the cluster")
+        with pytest.raises(psycopg.OperationalError):
+            session.execute("TABLE pg_authid")
+    cql(cluster, "DROP ROLE grace")
+    sql(cluster, "ALTER ROLE grace PASSWORD 'later'; CREATE USER dba SUPERUSER PASSWORD 'its own'", **ADMIN)
+    assert not is_superuser(cluster, "grace", "later")
+    assert is_superuser(cluster, "dba", "its own")
+    sql(cluster, """ALTER ROLE "asterism/node" PASSWORD 'known'""", **ADMIN)
+    assert not logs_in(cluster, "asterism/node", "known")
+
+
+@pytest.mark.parametrize("password", ["no\u00a0break", "\u2168 lives", "ko\u0308nig", "tab\tand\u00a0space"])
+def test_a_password_that_is_not_ascii_logs_in(cluster, password):
+    """libpq applies SASLprep, unless the password has a prohibited character, as the last one does."""
+    cql(cluster, f"DROP ROLE IF EXISTS intl; CREATE ROLE intl WITH LOGIN = true AND PASSWORD = '{password}'")
+    assert logs_in(cluster, "intl", password) and not logs_in(cluster, "intl", password + "x")
+
+
+@pytest.mark.long
+def test_each_instance_has_its_passwords_and_a_move_brings_them(tmp_path):
+    with with_logins(tmp_path, 1, port_offset=OTHER_PORT_OFFSET) as cluster:
+        sql(cluster, "CREATE USER shop PASSWORD 'of main' VALID UNTIL '2999-01-01'", **ADMIN)
+        sql(cluster, "CREATE DATABASE moved OWNER shop", **ADMIN)
+        must(cluster, "db", "instance", "create", "second")
+        must(cluster, "db", "move", "moved", "second")
+        assert logs_in(cluster, "shop", "of main", dbname="moved")
+        on_second = ADMIN | {"dbname": "moved"}
+        assert sql(cluster, "SELECT rolvaliduntil FROM pg_roles WHERE rolname = 'shop'", **on_second).year == 2999
+        sql(cluster, "ALTER ROLE shop PASSWORD 'of second'", **on_second)
+        sql(cluster, "CREATE DATABASE unlisted", **on_second)
+        assert not logs_in(cluster, "shop", "of main", dbname="unlisted")
+        assert logs_in(cluster, "shop", "of second", dbname="unlisted")
+        assert logs_in(cluster, "shop", "of main") and not logs_in(cluster, "shop", "of second")
+
+
+@pytest.mark.long
 def test_passwords_that_were_ignored_stay_void(tmp_path):
     with with_logins(tmp_path, 1, port_offset=OTHER_PORT_OFFSET) as cluster:
         # A server whose passwords were ignored has no such table.

@@ -256,15 +256,13 @@ def test_the_feature_level_rises_with_the_last_node(tmp_path):
         wait_until(lambda: level(cluster) == NEWEST_LEVEL, 10, "the level that a new cluster has")
     with Cluster(tmp_path / "old") as cluster:
         cluster.end()
-    # As a cluster that older versions founded: nothing of the first start stays.
+    # As a cluster that the last release founded: nothing of the first start stays.
     subprocess.run(["rm", "-r", *cluster.data.glob("n*/data"), *cluster.data.glob("n*/node.served")], check=True)
     for i in range(3):
-        hold_back(cluster, i, 1)
+        hold_back(cluster, i, 19)
     cluster.begin()
     try:
-        assert level(cluster) == 1
-        refused = setting(cluster, "balancer", "off")
-        assert refused.returncode == 1 and "this needs feature level 2, and the cluster is at 1" in refused.stderr
+        assert level(cluster) == 19
         for i in range(3):
             cluster.kill(i)
             hold_back(cluster, i, None)
@@ -273,16 +271,18 @@ def test_the_feature_level_rises_with_the_last_node(tmp_path):
             if i < 2:
                 time.sleep(1)
                 shown = command("status", "--data", cluster.data).stdout
-                assert level(cluster) == 1 and "feature level 1; n1" in shown, shown
+                assert level(cluster) == 19 and "feature level 19; n1" in shown, shown
         wait_until(lambda: level(cluster) == NEWEST_LEVEL, 10, "the newer level")
         assert setting(cluster, "balancer", "off").returncode == 0
         # What it is now must not meet a version that knows nothing of it.
-        wait_until((cluster.data / "n2" / "data" / "feature_level_2").exists, 20, "the mark of the level")
+        wait_until((cluster.data / "n2" / "data" / "feature_level_20").exists, 20, "the mark of the level")
         cluster.kill(1)
-        hold_back(cluster, 1, 1)
+        hold_back(cluster, 1, 19)
         refused = command("node", "start", "n2", "--data", cluster.data)
-        assert refused.returncode == 1 and "n2 has been at feature level 2" in refused.stderr, refused.stderr
-        assert "supports no more than 1 now: it needs a newer version" in refused.stderr
+        assert refused.returncode == 1 and "n2 has been at feature level 20" in refused.stderr, refused.stderr
+        assert "supports no more than 19 now: it needs a newer version" in refused.stderr
+        hold_back(cluster, 1, 18)
+        assert "most_feature_level 18 is too low" in command("node", "start", "n2", "--data", cluster.data).stderr
         hold_back(cluster, 1, None)
         cluster.start(1)
         wait_until(lambda: all(node["state"] == "up" for node in status(cluster)["nodes"]), 20, "all nodes")

@@ -47,7 +47,7 @@ def created(tmp_path):
     """A stopped cluster that has its folders."""
     cluster = Cluster(tmp_path / "cluster")
     with cluster:
-        wait_until(lambda: own_status(cluster.nodes[0])["feature_level"]["active"] >= 18, 20, "the feature level")
+        pass
     return cluster
 
 

@@ -97,14 +97,12 @@ class DebianMachine(Machine):
         self.do("the new version, which restarts the service")
 
 
-def repack(package, folder, version, program=None):
-    """A copy of the package with another version, and perhaps another program."""
+def repack(package, folder, version):
+    """A copy of the package with another version."""
     tree = folder / version
     subprocess.run(["dpkg-deb", "--raw-extract", package, tree], check=True)
     control = tree / "DEBIAN/control"
     control.write_text(re.sub(r"(?m)^Version: .*", f"Version: {version}", control.read_text()))
-    if program:
-        shutil.copy(program, tree / "usr/bin/asterism")
     made = folder / f"asterism_{version}.deb"
     subprocess.run(["dpkg-deb", "-Znone", "--build", tree, made], check=True, capture_output=True)
     return made

@@ -1,10 +1,9 @@
-"""Upgrades from real builds of earlier releases, one node after the other, under the clients of every service."""
+"""Upgrades from real builds: of the last release node by node under load, and of earlier ones with all nodes stopped."""
 
 import itertools
 import json
 import os
 import pathlib
-import shlex
 import shutil
 import subprocess
 import tempfile
@@ -15,9 +14,7 @@ import cluster as cluster_module
 import databases
 from acknowledged import ALL, Tables, Writers
 from cluster import ASTERISM, ROOT, Cluster, await_check, command, find_paths, own_status, wait_until
-from debian_machine import DATA, documented, give_login, repack, token_in
 from feeds import take_messages
-from laptop_load import load_from
 from postgresql import postgresql
 from queues import connect
 from s3 import Endpoint, content, fs, set_secret
@@ -37,52 +34,49 @@ def program_of(release):
     return kept
 
 
-def test_every_service_is_written_while_the_nodes_of_957a154_are_upgraded(tmp_path, monkeypatch):
-    def levels():
-        return [own_status(node)["feature_level"] for node in cluster.nodes]
-
-    monkeypatch.setattr(cluster_module, "ASTERISM", str(program_of("957a154")))
-    with Cluster(tmp_path / "data") as cluster:
-        with Writers(cluster) as writers:
-            writers.wait_for_progress("before the upgrade")
-            monkeypatch.undo()
-            for number, node in enumerate(cluster.nodes):
-                assert [level["active"] for level in levels()] == [17] * 3
-                assert command("node", "stop", node["name"], "--data", cluster.data).returncode == 0
-                cluster.start(number)
-                assert os.path.samefile(f"/proc/{node['pid']}/exe", ASTERISM)
-                writers.wait_for_progress(f"after the upgrade of {node['name']}")
-                # Replicas of both versions have applied the same entries.
-                verified = command("verify", "--data", cluster.data, timeout=180)
-                assert verified.returncode == 0, verified.stdout + verified.stderr
-            wait_until(lambda: all(level["active"] == level["supported"] > 17 for level in levels()), 60, "the newest level")
-            writers.wait_for_progress("at the newest level")
-        writers.check()
+def must(cluster, *words):
+    done = command(*words, "--data", cluster.data, timeout=300)
+    assert done.returncode == 0, done.stdout + done.stderr
 
 
-def test_every_service_is_written_while_the_nodes_of_b3e2d856_are_upgraded(tmp_path, monkeypatch):
-    def check(name, *options):
-        return command("node", "check", name, *options, "--data", cluster.data)
+def active_levels(cluster):
+    return [own_status(node)["feature_level"]["active"] for node in cluster.nodes]
+
+
+def stop_and_upgrade(cluster, monkeypatch):
+    cluster.end()
+    monkeypatch.undo()
+    cluster.count = None
+    cluster.begin()
+
+
+def test_an_upgraded_node_waits_beside_those_of_b3e2d856_and_nothing_is_lost(tmp_path, monkeypatch):
+    def upgrade(number):
+        cluster.kill(number)
+        return subprocess.Popen([ASTERISM, "node", "start", f"n{number + 1}", "--data", cluster.data, "--json"],
+                                stdout=subprocess.PIPE)
+
+    def wait_for_start(number, starting):
+        cluster.nodes[number]["pid"] = json.loads(starting.communicate(timeout=120)[0])["pid"]
 
     monkeypatch.setattr(cluster_module, "ASTERISM", str(program_of("b3e2d856")))
     with Cluster(tmp_path / "data") as cluster:
-        with Writers(cluster, kinds=ALL) as writers:
+        with Writers(cluster, nodes=(0, 1), kinds=ALL) as writers:
             writers.wait_for_progress("before the upgrade")
+            first = upgrade(2)
+            for words in "node 1 runs a release that is too old", "waits for the upgrade from feature level 18":
+                wait_until(lambda: words in cluster.log(2), 30, words)
+            writers.wait_for_progress("beside the node that waits")
+            assert own_status(cluster.nodes[2]) is None
+            # The majority leaves n1 behind, as a partition would.
             monkeypatch.undo()
-            assert "earlier versions cannot" in check("n1").stderr
-            for number, node in enumerate(cluster.nodes):
-                if number > 0:
-                    wait_until(lambda: check(node["name"]).returncode == 0, 60, "the clearance", every=0.2)
-                if number == 1:
-                    assert "n3 runs an earlier version" in check("n1", "--wipe").stdout
-                assert command("node", "stop", node["name"], "--data", cluster.data, timeout=120).returncode == 0
-                cluster.start(number)
-                assert os.path.samefile(f"/proc/{node['pid']}/exe", ASTERISM)
-                writers.wait_for_progress(f"after the upgrade of {node['name']}")
+            wait_for_start(1, upgrade(1))
+            wait_for_start(2, first)
+            assert active_levels(cluster) == [18, 19, 19]
+            wait_for_start(0, upgrade(0))
+            writers.wait_for_progress("after the upgrade")
         writers.check()
-        wait_until(lambda: check("n1", "--wipe").returncode == 0, 60, "the clearance for a wipe", every=0.2)
-        verified = command("verify", "--data", cluster.data, timeout=180)
-        assert verified.returncode == 0, verified.stdout + verified.stderr
+        wait_until(lambda: command("verify", "--data", cluster.data, timeout=180).returncode == 0, 60, "the replicas to agree")
 
 
 def restart_with_secret(cluster, number, secret):
@@ -93,7 +87,7 @@ def restart_with_secret(cluster, number, secret):
     cluster.start(number)
 
 
-def test_the_secret_policies_and_subscriptions_of_e5120cd7_are_upgraded_under_load(tmp_path, monkeypatch):
+def test_every_service_is_written_while_the_nodes_of_e5120cd7_are_upgraded(tmp_path, monkeypatch):
     def set_policy():
         s3.put_bucket_policy(Bucket="vault", Policy=json.dumps({"Statement": {
             "Effect": "Deny", "Principal": {"AWS": "arn:aws:iam:::user/staff/any"}, "Action": "s3:PutObject",
@@ -126,6 +120,8 @@ def test_the_secret_policies_and_subscriptions_of_e5120cd7_are_upgraded_under_lo
                 if number < 2:
                     write(f"during/{number}")
                     await_check(cluster, 0, "OK")
+                    assert active_levels(cluster) == [19] * 3
+                    must(cluster, "verify")  # replicas of both releases have applied the same entries
         writers.check()
 
         # The Deny had no effect, and has none until it is set again.
@@ -148,26 +144,17 @@ def test_the_secret_policies_and_subscriptions_of_e5120cd7_are_upgraded_under_lo
 
 
 def test_a_cluster_of_b3e2d856_in_two_datacenters_is_upgraded_and_stretched_under_load(tmp_path, monkeypatch):
-    def must(*words):
-        done = command(*words, "--data", cluster.data, timeout=300)
-        assert done.returncode == 0, done.stdout + done.stderr
-
     monkeypatch.setattr(cluster_module, "ASTERISM", str(program_of("b3e2d856")))
     with Cluster(tmp_path / "data", nodes=4, datacenters=2) as cluster:
         with Writers(cluster, kinds=[kind for kind in ALL if kind is not Tables]) as writers:
             writers.wait_for_progress("before the upgrade")
-            monkeypatch.undo()
-            for number, node in enumerate(cluster.nodes):
-                assert command("datacenter", "stretch", "--data", cluster.data).returncode == 1
-                must("node", "stop", node["name"])
-                cluster.start(number)
-                writers.wait_for_progress(f"after the upgrade of {node['name']}")
-            wait_until(lambda: all(own_status(node)["feature_level"]["active"] > 18 for node in cluster.nodes), 60, "the level")
-            must("datacenter", "stretch")
+            stop_and_upgrade(cluster, monkeypatch)
+            writers.wait_for_progress("after the upgrade")
+            must(cluster, "datacenter", "stretch")
             writers.wait_for_progress("after the stretch")
             for node in 1, 3:
                 cluster.kill(node)
-            must("datacenter", "takeover", "--yes")
+            must(cluster, "datacenter", "takeover", "--yes")
             writers.nodes = (0, 2)
             writers.wait_for_progress("without dc2")
         writers.check()
@@ -176,17 +163,15 @@ def test_a_cluster_of_b3e2d856_in_two_datacenters_is_upgraded_and_stretched_unde
 def test_views_of_b3e2d856_change_over_to_the_log_and_send_nothing_twice(tmp_path, monkeypatch):
     monkeypatch.setattr(cluster_module, "ASTERISM", str(program_of("b3e2d856")))
     with Cluster(tmp_path / "data") as cluster:
-        monkeypatch.undo()
         databases.sql(cluster, "CREATE TABLE pairs (id int PRIMARY KEY); INSERT INTO pairs SELECT generate_series(1, 100)")
         with Sql(cluster) as sql:
             sql("CREATE TABLE pairs () WITH (database = 'shop')")
             sql("CREATE MATERIALIZED VIEW all_ids WITH (queue = 'ids') AS TABLE pairs")
             sql("CREATE MATERIALIZED VIEW odd WITH (queue = 'odd') AS SELECT count(*) FROM pairs HAVING count(*) % 2 = 1")
-        for number, node in enumerate(cluster.nodes):
-            assert command("node", "stop", node["name"], "--data", cluster.data, timeout=120).returncode == 0
-            databases.sql(cluster, f"INSERT INTO pairs VALUES ({101 + 2 * number}), ({102 + 2 * number})", (number + 1) % 3)
-            cluster.start(number)
-            databases.settled(cluster)
+        databases.sql(cluster, "INSERT INTO pairs VALUES (101), (102)")
+        stop_and_upgrade(cluster, monkeypatch)
+        databases.settled(cluster)
+        databases.sql(cluster, "INSERT INTO pairs SELECT generate_series(103, 106)")
         slots = "SELECT count(*) FROM pg_replication_slots WHERE slot_name LIKE 'asterism_views%'"
         wait_until(lambda: databases.sql(cluster, slots), 90, "the slot of the views")
         with Sql(cluster) as sql:
@@ -215,12 +200,9 @@ def test_a_backlog_of_957a154_is_served_before_the_packs_that_follow_it(tmp_path
 
     monkeypatch.setattr(cluster_module, "ASTERISM", str(program_of("957a154")))
     with Cluster(tmp_path / "data") as cluster:
-        monkeypatch.undo()
-        for number, node in enumerate(cluster.nodes):
+        for _ in range(3):
             publish()
-            assert command("node", "stop", node["name"], "--data", cluster.data).returncode == 0
-            cluster.start(number)
-        wait_until(lambda: all(own_status(node)["feature_level"]["active"] > 17 for node in cluster.nodes), 60, "the level")
+        stop_and_upgrade(cluster, monkeypatch)
         assert not find_paths(cluster.data, "**/state/*.blob")
         publish()
         publish()
@@ -231,58 +213,15 @@ def test_a_backlog_of_957a154_is_served_before_the_packs_that_follow_it(tmp_path
         assert command("verify", "--data", cluster.data, timeout=180).returncode == 0
 
 
-def set_up_old_cluster(laptop, machines):
-    """The old program has no `setup`, so the new one writes the settings, and the service runs the old one."""
-    def setup(machine, comment, given=""):
-        return machine.shell(documented(comment).replace("asterism", ASTERISM, 1), given)
-
-    first, *others = machines
-    banner = setup(first, "on db1, with all protocols")
-    give_login(laptop, first, banner)
-    shared = first.shell("grep -E '_address|_cookie' /etc/asterism/node.toml")
-    for machine in others:
-        setup(machine, "on db2, then on db3; it asks for the token", token_in(banner))
-        # An old member does not pass its settings on.
-        own = shared.replace(first.address, machine.address) + machine.shell("cat /etc/asterism/node.toml")
-        machine.shell("cat >/etc/asterism/node.toml && systemctl restart asterism", own)
-        wait_until(lambda: machine.members()[machine.name]["state"] == "up", 120, f"{machine.name} to serve again")
-
-
-def test_clients_go_on_while_each_machine_of_d1cdf82_is_upgraded(debian_machines, package, tmp_path):
-    laptop, *machines = debian_machines(3)
-    old_package = repack(package, tmp_path, "0.1.0", os.environ.get("ASTERISM_OLD") or program_of("d1cdf82"))
-    for machine in machines:
-        machine.install(old_package)
-        assert machine.must("version").startswith("asterism 0.1.0")
-    set_up_old_cluster(laptop, machines)
-    all_up = {machine.name: "up" for machine in machines}
-    new_version = command("version").stdout.split()[1]
-    # Old nodes serve commands only on their own machine.
-    on_last_machine = shlex.join(map(str, machines[-1].entered())) + " asterism {} " + shlex.join(DATA)
-
-    with load_from(laptop, on_last_machine, [machine.address for machine in machines]) as goes_on:
-        for count, machine in enumerate(machines, 1):
-            machine.upgrade(package)
-            machine.wait_for_states(all_up)
-            expected = {each.name: new_version if each in machines[:count] else None for each in machines}
-            wait_until(lambda: {name: node.get("version") for name, node in machine.members().items()} == expected, 60,
-                       f"status to show the versions {expected}", every=0.5)
-            machine.wait_for_check()
-            goes_on(machine.address, f"after the upgrade of {machine.name}")
-    wait_until(lambda: machines[0].run("asterism", "verify", *DATA).returncode == 0, 180, "the replicas to agree", every=1)
-
-
 def test_a_cluster_of_b3e2d856_is_upgraded_and_then_moved(tmp_path, monkeypatch):
     monkeypatch.setattr(cluster_module, "ASTERISM", str(program_of("b3e2d856")))
     with Cluster(tmp_path / "data", nodes=1) as cluster:
         for _ in range(2):
             assert command("node", "add", "--data", cluster.data, timeout=120).returncode == 0
     with Cluster(cluster.data, nodes=None) as cluster:
-        monkeypatch.undo()
         databases.sql(cluster, "CREATE TABLE numbers (n int)")
-        for number, node in enumerate(cluster.nodes):
-            assert command("node", "stop", node["name"], "--data", cluster.data, timeout=120).returncode == 0
-            cluster.start(number)
+        stop_and_upgrade(cluster, monkeypatch)
+        for number in range(3):
             databases.sql(cluster, f"INSERT INTO numbers VALUES ({number})", number)
     for settings in cluster.data.glob("n?/node.toml"):
         settings.write_text(settings.read_text().replace('"127.0.0.', '"127.0.1.'))
