@@ -41,8 +41,7 @@ boost::json::array describe_node_settings() {
   add("authentication", flag, standard.authentication, "Whether clients must log in; the same on every node");
   add("admin", "text", "", "The password verifier of the first superuser; ignored once a superuser can log in");
   add("insecure", flag, standard.insecure, "Whether an address beyond loopback may be served without logins or TLS");
-  add("most_feature_level", "a feature level", "the newest",
-      "The cluster's feature level does not rise beyond this one");
+  add("most_feature_level", "a feature level", "", "The cluster's feature level does not rise beyond this one");
   add("joined", flag, standard.joined, "Commands write it for a node that joined an existing cluster");
   add("tls.certificate", "a PEM file", required, "This node's certificate, for clients, HTTP and other nodes");
   add("tls.key", "a PEM file", required, "The key of that certificate");
