@@ -96,20 +96,30 @@ struct Coordinator::Writes {
   std::vector<Bytes> many;
   bool of_client = true;
   WriteRules rules = {};
+  Buffer shared_one{};  // replaces `one` after share()
 
-  int64_t token() const { return MutationView::token_of(many.empty() ? one : many.front()); }
+  /// Lets all copies of this object, and the messages to the replicas, share the bytes of a large mutation.
+  void share() {
+    if (one.size() >= large_payload_bytes) shared_one = Buffer(std::exchange(one, {}));
+  }
+  BytesView single() const { return shared_one.empty() ? BytesView(one) : shared_one.view(); }
+  int64_t token() const { return MutationView::token_of(many.empty() ? single() : BytesView(many.front())); }
   /// Whether all of it belongs to the shard.
   bool within(const Shard& shard) const {
     return std::ranges::all_of(
         many, [&](const Bytes& mutation) { return shard.range.contains(MutationView::token_of(mutation)); });
   }
   static Task<Status> own(ReplicaService& replicas, const RequestView& view, Writes writes, Instant deadline) {
+    if (!writes.shared_one.empty()) return replicas.write(view, Bytes(writes.single()), deadline);
     if (writes.many.empty()) return replicas.write(view, std::move(writes.one), deadline);
     return writes.of_client ? replicas.write_batch(view, std::move(writes.many), deadline)
                             : replicas.write_repair(view, std::move(writes.many), deadline);
   }
   static Task<Result<Bytes>> send(Rpc& rpc, NodeId to, const RequestView& view, const Writes& writes,
                                   Instant deadline) {
+    if (!writes.shared_one.empty())
+      return rpc.call_shared(to, rpc_method::write, {ReplicaService::encode_write(view, {}), writes.shared_one},
+                             deadline, RpcPriority::request);
     if (writes.many.empty())
       return rpc.call(to, rpc_method::write, ReplicaService::encode_write(view, writes.one), deadline);
     return rpc.call(to, writes.of_client ? rpc_method::write_batch : rpc_method::write_repair,
@@ -117,7 +127,7 @@ struct Coordinator::Writes {
                     writes.of_client ? RpcPriority::request : RpcPriority::bulk);
   }
   static Task<Status> hint(Hints& hints, NodeId target, const Writes& writes) {
-    return writes.many.empty() ? hints.store(target, writes.one) : hints.store_all(target, writes.many);
+    return writes.many.empty() ? hints.store(target, Bytes(writes.single())) : hints.store_all(target, writes.many);
   }
 };
 
@@ -180,7 +190,7 @@ struct Coordinator::WriteState : Tally {
 
 Task<void> Coordinator::write_to(std::shared_ptr<WriteState> state, NodeId node, bool counts) {
   const WriteRules& rules = state->writes.rules;
-  if (state->writes.one.size() >= Mutation::large_bytes) [[unlikely]]
+  if (state->writes.single().size() >= Mutation::large_bytes) [[unlikely]]
     co_await long_turn();
   Status written;
   if (node == rules.stored_at) {
@@ -282,6 +292,7 @@ Task<Served<void>> Coordinator::write_until(TablePtr table, Writes writes, Consi
     one.count_error(options_.self, written.error());
     co_return std::unexpected(one.describe(consistency, cluster_));
   }
+  writes.share();
   for (bool sent_before = false;;) {
     const uint64_t known = metadata_.applied_index();
     bool retry = false;
