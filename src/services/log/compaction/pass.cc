@@ -178,7 +178,8 @@ Task<Status> CompactionPass::copy_chosen(std::vector<bool> chosen, uint64_t end)
     copied_end = chunks[i].end;
   }
   if (copied_end < end) CO_TRY_STATUS(co_await copy(copied_end, end));
-  co_return Status();
+  co_await storing_.join();
+  co_return stored_;
 }
 
 /// Behind the records that the settings want compacted now.
@@ -242,9 +243,7 @@ Task<Status> CompactionPass::copy(uint64_t from, uint64_t end) {
     packer_->finish_with(last_marker_, end);
   else
     packer_->finish(end);
-  CO_TRY_STATUS(co_await store_chunk());
-  co_await storing_.join();
-  co_return stored_;
+  co_return co_await store_chunk();
 }
 
 bool CompactionPass::stays(const kafka::RecordView& record) {
@@ -262,11 +261,22 @@ bool CompactionPass::stays(const kafka::RecordView& record) {
 /// Returns the offset at which it has ended.
 Task<Result<uint64_t>> CompactionPass::walk(uint64_t from, uint64_t to, Visit visit) {
   has_stopped_ = false;
+  Buffers next_batches;  // empty if the read has failed
+  const auto read_from = [&](uint64_t offset) -> Task<void> {
+    auto read = co_await partition_.fetch_committed(offset, pass_read_bytes, Partition::AtOpen::skip);
+    if (read) next_batches = std::move(read->batches);
+  };
+  TaskGroup reading(executor_);
+  if (from < to) co_await read_from(from);
   while (from < to && !has_stopped_) {
-    const auto read = co_await partition_.fetch_committed(from, pass_read_bytes, Partition::AtOpen::skip);
+    co_await reading.join();
     CO_TRY_STATUS(check_unchanged());
-    if (!read || read->batches.empty()) co_return fail(ErrorCode::unavailable, "offset {} cannot be read", from);
-    for (const BytesView batch : read->batches) {
+    const Buffers batches = std::exchange(next_batches, {});
+    if (batches.empty()) co_return fail(ErrorCode::unavailable, "offset {} cannot be read", from);
+    // The next batches are read while these are visited.
+    CO_TRY(const kafka::RecordBatch last, kafka::read_batch_header(batches.back()));
+    if (const auto next = static_cast<uint64_t>(last.next_offset()); next < to) reading.spawn(read_from(next));
+    for (const BytesView batch : batches) {
       if (from == to || has_stopped_) break;
       CO_TRY(from, co_await walk_batch(batch, from, to, visit));
     }
@@ -299,22 +309,24 @@ Task<Result<uint64_t>> CompactionPass::walk_batch(BytesView batch, uint64_t from
 }
 
 Task<Status> CompactionPass::store_chunk() {
-  co_await storing_.join();
+  Semaphore::Permit permit = co_await chunks_in_flight_.acquire();
   CO_TRY_STATUS(stored_);
   CO_TRY_STATUS(check_unchanged());
-  storing_.spawn(append_chunk(packer_->take()));
+  kafka::BatchPacker::Packed packed = packer_->take();
+  made_.chunks.push_back(
+      {.index = {}, .end = packed.end, .latest_ms = packed.latest_ms, .bytes = packed.batches.size()});
+  storing_.spawn(append_chunk(std::move(packed.batches), made_.chunks.size() - 1, std::move(permit)));
   co_await yield_now();
   co_return Status();
 }
 
-Task<void> CompactionPass::append_chunk(kafka::BatchPacker::Packed packed) {
-  const auto index = co_await partition_.store_chunk(packed.batches, term_, executor_.now() + chunk_limit);
-  if (!index) {
+/// Sets the log index of `made_.chunks[position]`.
+Task<void> CompactionPass::append_chunk(Bytes batches, size_t position, Semaphore::Permit) {
+  const auto index = co_await partition_.store_chunk(batches, term_, executor_.now() + chunk_limit);
+  if (index)
+    made_.chunks[position].index = *index;
+  else
     stored_ = fail(index.error());
-    co_return;
-  }
-  made_.chunks.push_back(
-      {.index = *index, .end = packed.end, .latest_ms = packed.latest_ms, .bytes = packed.batches.size()});
 }
 
 Status CompactionPass::check_unchanged() const {

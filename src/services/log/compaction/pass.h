@@ -1,6 +1,7 @@
 // One compaction of a partition, on its leader.
 #pragma once
 
+#include "engine/runtime/channel.h"
 #include "services/log/compaction/key_table.h"
 #include "services/log/partitions/partition.h"
 #include "services/log/records/batch_packer.h"
@@ -50,7 +51,7 @@ class CompactionPass {
   Task<Result<uint64_t>> walk(uint64_t from, uint64_t to, Visit visit);
   Task<Result<uint64_t>> walk_batch(BytesView batch, uint64_t from, uint64_t to, const Visit& visit);
   Task<Status> store_chunk();
-  Task<void> append_chunk(kafka::BatchPacker::Packed packed);
+  Task<void> append_chunk(Bytes batches, size_t position, Semaphore::Permit);
   Status check_unchanged() const;
 
   Partition& partition_;
@@ -77,8 +78,9 @@ class CompactionPass {
   bool has_stopped_ = false;  // the walk
   bool has_new_tombstones_ = false;
   Instant turn_began_;
-  Status stored_;      // the chunks so far
-  TaskGroup storing_;  // one chunk, while the next is packed
+  Status stored_;  // the chunks so far
+  Semaphore chunks_in_flight_{4};
+  TaskGroup storing_;  // replicates chunks while the next ones are packed
 };
 
 }  // namespace asterism::log
