@@ -2,7 +2,6 @@
 // line of JSON.
 //   files_load KIND HOST:PORT FOLDER SECONDS CLIENTS   for KIND see `workloads`; the address is that of WebHDFS for put
 //   files_load fill HOST:PORT[,…] FOLDER FILES DIRECTORIES CLIENTS   files of 1 KB, spread over directories
-//   files_load s3-fill HOST:PORT /BUCKET OBJECTS CLIENTS   empty objects without a '/' in their keys
 //   files_load list HOST:PORT FOLDER                   of one directory, page by page
 // With s3-…, FOLDER is a new bucket, and requests are signed with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
 // Each client has one operation under way. A second run of stat in the same FOLDER uses the files of the first.
@@ -280,26 +279,6 @@ Task<Result<bool>> fill_all(Run& run, uint64_t files, size_t directories, size_t
   co_return true;
 }
 
-Task<Result<bool>> fill_bucket(Run& run, uint64_t objects, size_t clients) {
-  uint64_t next = 0;
-  const auto fill_on = [&]() -> Task<void> {
-    Worker worker{run, run.servers.front(), run.folder, {}, {}};
-    while (next < objects) {
-      const Instant begun = run.now();
-      co_await call_s3(worker, HttpMethod::put, worker.path(next++));
-      run.latency.record(run.now() - begun);
-    }
-  };
-  Worker first{run, run.servers.front(), run.folder, {}, {}};
-  co_await call_s3(first, HttpMethod::put, run.folder);
-  const Instant begun = run.now();
-  TaskGroup tasks(run.core.executor());
-  for (size_t i = 0; i < clients; ++i) tasks.spawn(fill_on());
-  co_await tasks.join();
-  run.took = run.now() - begun;
-  co_return true;
-}
-
 /// The latencies are those of pages.
 Task<Result<bool>> list(Run& run, uint64_t& entries) {
   Worker worker{run, run.servers.front(), run.folder, {}, {}};
@@ -333,7 +312,7 @@ int main(int count, char** arguments) {
   const std::string kind = words.empty() ? "" : words[0];
   const auto* workload = std::ranges::find(workloads, kind, &Workload::name);
   const bool timed = workload != std::end(workloads);
-  if (words.size() != (timed || kind == "s3-fill" ? 5 : kind == "fill" ? 6 : kind == "list" ? 3 : 0))
+  if (words.size() != (timed ? 5 : kind == "fill" ? 6 : kind == "list" ? 3 : 0))
     give_up("usage: files_load KIND HOST:PORT FOLDER SECONDS CLIENTS, fill … FILES DIRECTORIES CLIENTS, or list …");
   Run run;
   for (size_t begin = 0; begin < words[1].size();) {
@@ -343,10 +322,9 @@ int main(int count, char** arguments) {
   }
   run.folder = words[2];
   uint64_t entries = 0;
-  const auto done = run_task(run.core, timed               ? measure(run, *workload, number(3) * 1s, number(4))
-                                       : kind == "fill"    ? fill_all(run, number(3), number(4), number(5))
-                                       : kind == "s3-fill" ? fill_bucket(run, number(3), number(4))
-                                                           : list(run, entries));
+  const auto done = run_task(run.core, timed            ? measure(run, *workload, number(3) * 1s, number(4))
+                                       : kind == "fill" ? fill_all(run, number(3), number(4), number(5))
+                                                        : list(run, entries));
   if (!done || !*done) give_up("it was interrupted");
   const auto ms = [](Duration time) { return std::chrono::duration<double, std::milli>(time).count(); };
   const double seconds = ms(run.took) / 1000, operations = static_cast<double>(run.latency.count());

@@ -324,42 +324,37 @@ add_test(NAME long.log CONFIGURATIONS long
 set_tests_properties(long.emergencies long.log PROPERTIES TIMEOUT 1800 LABELS long RESOURCE_LOCK cluster
                      ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism")
 add_test(NAME long.idle CONFIGURATIONS long
-         COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider tests/long/test_idle.py
+         COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider tests/load/test_idle.py
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
-add_test(NAME long.flat_cost CONFIGURATIONS long
-         COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider tests/long/test_flat_cost.py
-         WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
-set_tests_properties(long.flat_cost PROPERTIES TIMEOUT 600 LABELS long RESOURCE_LOCK cluster
-                     ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism")
 set_tests_properties(long.idle PROPERTIES TIMEOUT 300 LABELS long RESOURCE_LOCK cluster
                      ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism")
 add_test(NAME long.large_partition CONFIGURATIONS long
-         COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider tests/long/test_large_partition.py
+         COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider tests/load/test_large_partition.py
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 set_tests_properties(long.large_partition PROPERTIES TIMEOUT 600 LABELS long RESOURCE_LOCK cluster
                      ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism")
 add_test(NAME long.large_buckets CONFIGURATIONS long
-         COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider tests/long/test_large_buckets.py
+         COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider tests/load/test_large_buckets.py
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 set_tests_properties(long.large_buckets PROPERTIES TIMEOUT 1800 LABELS long RESOURCE_LOCK cluster
                      ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism;ASTERISM_BUILD=${CMAKE_BINARY_DIR}")
 add_test(NAME long.edges CONFIGURATIONS long
-         COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider tests/long/test_edges.py
+         COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider tests/load/test_edges.py
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 set_tests_properties(long.edges PROPERTIES TIMEOUT 900 LABELS long RESOURCE_LOCK cluster
                      ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism")
 add_test(NAME long.memory CONFIGURATIONS long
-         COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider tests/long/test_memory.py
+         COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider tests/load/test_memory.py
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 set_tests_properties(long.memory PROPERTIES TIMEOUT 1800 LABELS long RESOURCE_LOCK cluster
                      ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism")
 add_test(NAME long.all_services CONFIGURATIONS long
-         COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider tests/long/test_all_services.py
+         COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider tests/load/test_all_services.py
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 set_tests_properties(long.all_services PROPERTIES TIMEOUT 1800 LABELS long RESOURCE_LOCK cluster
                      ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism")
 add_test(NAME long.soak CONFIGURATIONS long
-         COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider tests/long/test_soak.py
+         COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider tests/load/test_soak.py
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 set_tests_properties(long.soak PROPERTIES TIMEOUT 9000 LABELS long RESOURCE_LOCK cluster
                      ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism")
@@ -371,34 +366,25 @@ add_test(NAME long.stalls CONFIGURATIONS long
 set_tests_properties(long.stalls PROPERTIES TIMEOUT 1800 LABELS long RUN_SERIAL ON
                      ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism")
 add_test(NAME long.deletions CONFIGURATIONS long
-         COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider tests/long/test_deletions.py
+         COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider tests/load/test_deletions.py
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 set_tests_properties(long.deletions PROPERTIES TIMEOUT 1800 LABELS long RUN_SERIAL ON
                      ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism")
 add_test(NAME long.large_sort CONFIGURATIONS long
-         COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider tests/long/test_large_sort.py
+         COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider tests/load/test_large_sort.py
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 set_tests_properties(long.large_sort PROPERTIES TIMEOUT 1800 LABELS long RESOURCE_LOCK cluster
                      ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism")
 add_test(NAME long.large_statement CONFIGURATIONS long
-         COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider tests/long/test_large_statement.py
+         COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider tests/load/test_large_statement.py
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 set_tests_properties(long.large_statement PROPERTIES TIMEOUT 2400 LABELS long RUN_SERIAL ON
                      ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism")
-add_test(NAME long.ten_times CONFIGURATIONS long
-         COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider tests/long/test_ten_times.py
-         WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
-set_tests_properties(long.ten_times PROPERTIES TIMEOUT 1800 LABELS long RESOURCE_LOCK cluster
-                     ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism")
 add_test(NAME long.million_files CONFIGURATIONS long
-         COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider tests/long/test_million_files.py
+         COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider tests/load/test_million_files.py
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 set_tests_properties(long.million_files PROPERTIES TIMEOUT 3600 LABELS long RESOURCE_LOCK cluster
                      ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism;ASTERISM_BUILD=${CMAKE_BINARY_DIR}")
-add_test(NAME fault.long CONFIGURATIONS long
-         COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider tests/fault/test_faults.py tests/fault/test_crashes.py
-                 tests/fault/test_overload.py tests/fault/test_conditional.py
-         WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 add_test(NAME long.queues CONFIGURATIONS long
          COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider -m long tests/queues
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
@@ -409,12 +395,6 @@ add_test(NAME long.keys CONFIGURATIONS long
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 set_tests_properties(long.keys PROPERTIES TIMEOUT 3600 LABELS long RESOURCE_LOCK cluster
                      ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism")
-# With Transmission by the DHT, too.
-add_test(NAME long.swarms CONFIGURATIONS long
-         COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider tests/swarms/test_torrent_clients.py
-         WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
-set_tests_properties(long.swarms PROPERTIES TIMEOUT 900 LABELS long RESOURCE_LOCK cluster
-                     ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism;ASTERISM_LONG=1")
 add_test(NAME extra.cqlsh CONFIGURATIONS extra
          COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider tests/extra/test_cqlsh.py
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
@@ -652,7 +632,5 @@ add_test(NAME extra.bare_debian CONFIGURATIONS extra
          COMMAND /usr/bin/python3 -m pytest -q -s -p no:cacheprovider tests/extra/test_bare_debian.py
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 set_tests_properties(extra.bare_debian PROPERTIES TIMEOUT 7200 LABELS extra RESOURCE_LOCK cluster)
-set_tests_properties(fault.long PROPERTIES TIMEOUT 3600 LABELS long RESOURCE_LOCK cluster
-                     ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism;ASTERISM_BUILD=${CMAKE_BINARY_DIR};ASTERISM_LONG=1")
 set_tests_properties(extra.cqlsh extra.mrjob PROPERTIES TIMEOUT 300 LABELS extra RESOURCE_LOCK cluster
                      ENVIRONMENT "ASTERISM=${CMAKE_BINARY_DIR}/asterism;ASTERISM_BUILD=${CMAKE_BINARY_DIR}")

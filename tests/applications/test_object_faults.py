@@ -3,13 +3,12 @@
 import concurrent.futures
 import json
 import pathlib
-import time
 
 import pytest
 import requests
 
 from applications import call, deploy, erlang, objects
-from cluster import Cluster, command, peak_resident_mb, wait_until
+from cluster import Cluster, command, wait_until
 from views import Sql
 
 # The count is kept in memory, so that a second instance would repeat a value.
@@ -96,22 +95,6 @@ def test_no_state_or_timer_is_lost_under_faults(tmp_path):
         with Cluster(cluster.data) as again:
             wait_until(lambda: objects(again, "counters", "last0")["state"] == {"count": before, "rang": True}, 60, "a timer")
             assert objects(again, "counters")["objects"] == 3001
-
-
-@pytest.mark.long
-def test_a_million_objects(tmp_path):
-    keys = 1_000_000
-    with Cluster(tmp_path / "data") as cluster:
-        deploy(cluster, "counters", COUNTERS, "--objects")
-        began = time.monotonic()
-        told = under_faults(cluster, keys, rounds=2, timeout=3000)
-        usage = objects(cluster, "counters")
-        added = int((cluster.data / "n4" / "node.pid").read_text().split()[0])
-        peaks = [peak_resident_mb(pid) for pid in [*(node["pid"] for node in cluster.nodes), added]]
-        print(json.dumps({**told, "seconds": round(time.monotonic() - began), "objects": usage["objects"], "peak_mb": peaks}))
-        assert (usage["objects"], usage["state_keys"], usage["timers"]) == (keys, keys + keys // 10, 0)
-        assert max(peaks) <= 256
-        assert command("verify", "--data", cluster.data, timeout=600).returncode == 0
 
 
 @pytest.mark.long

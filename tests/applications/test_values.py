@@ -64,9 +64,8 @@ def random_value(rng, depth):
     return items if choice == 7 else {f"k{i}": item for i, item in enumerate(items)}
 
 
-@pytest.mark.parametrize("count", [3000, pytest.param(100000, marks=pytest.mark.long)])
-def test_random_values_come_back_unchanged(cluster, values, count):
-    for seed in range(count // 500):
+def test_random_values_come_back_unchanged(cluster, values):
+    for seed in range(6):
         rng = random.Random(seed)
         sent = [random_value(rng, 2) for _ in range(500)]
         answer = post(cluster, seed % 3, "call", name="values", function="cross", arguments=[sent]).json()

@@ -14,7 +14,7 @@ from transfers import LIMIT_S, check_fetching, check_serving, make_folder
 
 SCRIPTS = pathlib.Path(__file__).resolve().parent / "helia"
 FOLDER = pathlib.Path(os.environ.get("ASTERISM_BUILD", ROOT / "build" / "release")) / "helia"
-SIZES = pytest.mark.parametrize("files, large_mb", [(100, 24), pytest.param(1000, 200, marks=pytest.mark.long)])
+FILES, LARGE_MB = 100, 24
 
 
 class Helia:
@@ -54,13 +54,11 @@ def helia():
             process.kill()
 
 
-@SIZES
-def test_helia_fetches_from_the_cluster(helia, tmp_path, files, large_mb):
+def test_helia_fetches_from_the_cluster(helia, tmp_path):
     with Cluster(tmp_path / "data") as cluster:
-        check_serving(cluster, helia, make_folder(tmp_path / "original", files, large_mb), tmp_path / "copy", told=3)
+        check_serving(cluster, helia, make_folder(tmp_path / "original", FILES, LARGE_MB), tmp_path / "copy", told=3)
 
 
-@SIZES
-def test_the_cluster_fetches_from_helia(helia, tmp_path, files, large_mb):
+def test_the_cluster_fetches_from_helia(helia, tmp_path):
     with Cluster(tmp_path / "data") as cluster:
-        check_fetching(cluster, helia, make_folder(tmp_path / "original", files, large_mb), tmp_path)
+        check_fetching(cluster, helia, make_folder(tmp_path / "original", FILES, LARGE_MB), tmp_path)

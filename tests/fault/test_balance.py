@@ -16,7 +16,7 @@ from cluster import ASTERISM, ROOT, Cluster, command, nodes_agree, wait_until
 from cql import Writers, connect, keyspace
 from emergency import begun
 
-LONG = os.environ.get("ASTERISM_LONG") == "1"
+BY_ITSELF = os.environ.get("ASTERISM_BALANCER") == "1"
 BLOB = 100_000
 
 
@@ -71,7 +71,7 @@ def tokens_after_change(cluster, driver):
 def test_a_node_that_stores_too_much_gets_other_tokens(tmp_path):
     with Cluster(tmp_path / "data") as cluster, connect(cluster) as driver:
         session = driver.connect()
-        if not LONG:
+        if not BY_ITSELF:
             assert setting(cluster, "balancer", "off").returncode == 0
         keyspace(session, "members")
         session.execute("CREATE TABLE members.t (w int, s int, v int, PRIMARY KEY ((w, s)))")
@@ -85,7 +85,7 @@ def test_a_node_that_stores_too_much_gets_other_tokens(tmp_path):
         table = command("rebalance", "--dry-run", "--data", cluster.data).stdout
         assert "tokens moved" in table and "would lead there" in table
         old = tokens_by_node(driver)
-        if LONG:
+        if BY_ITSELF:
             wait_until(lambda: status(cluster).get("change", {}).get("what") == "rebalance", 120, "the balancer")
             wait_until(lambda: outlook(cluster)["unevenness"] < 0.2, 600, "balance")
             wait_until(lambda: "change" not in status(cluster), 60, "the end of the last step")
@@ -157,10 +157,10 @@ def make_hot_partitions(cluster, driver, session):
 
 
 def test_a_node_that_has_too_much_to_do_gets_other_tokens(tmp_path):
-    """With ASTERISM_LONG by itself, which takes five minutes of load before anything moves."""
+    """With ASTERISM_BALANCER=1 by itself, which takes five minutes of load before anything moves."""
     with Cluster(tmp_path / "data") as cluster, connect(cluster) as driver:
         session = driver.connect()
-        if not LONG:
+        if not BY_ITSELF:
             assert setting(cluster, "balancer", "off").returncode == 0
         select, keys = make_hot_partitions(cluster, driver, session)
         idle = outlook(cluster)
@@ -178,7 +178,7 @@ def test_a_node_that_has_too_much_to_do_gets_other_tokens(tmp_path):
             shown = {node["name"]: node for node in json.loads(
                 command("shards", "--summary", "--data", cluster.data, "--json").stdout)["nodes"]}
             assert shown["n1"]["work_s"] > 10 * shown["n2"]["work_s"], shown
-            if LONG:
+            if BY_ITSELF:
                 began = time.monotonic()
                 wait_until(lambda: status(cluster).get("change", {}).get("what") == "rebalance", 420, "the balancer")
                 assert time.monotonic() - began > 200, "load has to last"
@@ -190,7 +190,7 @@ def test_a_node_that_has_too_much_to_do_gets_other_tokens(tmp_path):
                 assert said["steps"] > 0 and said["load_excess_before"] > 1.5 > 0.3 > said["load_excess"], said
             after = outlook(cluster)
             assert after["load_excess"] < before["load_excess"] / 2 and after["unevenness"] < 0.1, after
-            if not LONG:
+            if not BY_ITSELF:
                 assert not after["steps"], "it is over, and nothing leads back"
             # What replicas do now, and not what is expected of them.
             ring = after["ring"]

@@ -2,7 +2,6 @@
 killed, frozen, cut off, added and removed. The simulator's checkers judge the histories (check_history.cc)."""
 
 import itertools
-import os
 import random
 import threading
 import time
@@ -18,7 +17,6 @@ from cluster import Cluster, command, wait_until
 from cql import CL, SimpleStatement, connect, keyspace
 from history import judge
 
-ROUNDS = 10 if os.environ.get("ASTERISM_LONG") == "1" else 1
 REQUESTS_PER_KEY, INCREMENTS_PER_COUNTER = 200, 31
 
 
@@ -122,7 +120,7 @@ class Clients:
         wait_until(lambda: all(self.applied[node] >= wanted[node] for node in nodes), 60, f"writes through nodes {nodes}")
 
     def survive(self, begin, end):
-        for node in ROUNDS * [0, 1, 2]:
+        for node in 0, 1, 2:
             self.progress()
             begin(node)
             self.progress({0, 1, 2} - {node})

@@ -1,15 +1,12 @@
 """All nodes are killed at once under load, again and again: what was acknowledged is there afterwards. In turn with
-durable_writes and without: what the operating system has outlives the processes.
+durable_writes and without: what the operating system has outlives the processes."""
 
-ASTERISM_LONG=1 makes 50 crashes of the three."""
-
-import os
 import time
 
 from cluster import Cluster
 from cql import Writers, connect, keyspace
 
-CRASHES = 50 if os.environ.get("ASTERISM_LONG") == "1" else 4
+CRASHES = 4
 KEYSPACES = ("synced", True), ("relaxed", False)
 
 

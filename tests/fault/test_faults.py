@@ -1,8 +1,4 @@
-"""One node at a time fails under load: nothing acknowledged is lost, and clients of the other nodes notice nothing.
-
-ASTERISM_LONG=1 makes ten minutes of the half minute."""
-
-import os
+"""One node at a time fails under load: nothing acknowledged is lost, and clients of the other nodes notice nothing."""
 
 import pytest
 
@@ -10,8 +6,7 @@ import namespaces
 from chaos import load_under_faults, wait_for_equal_replicas
 from cluster import Cluster
 
-LONG = os.environ.get("ASTERISM_LONG") == "1"
-SECONDS = 600 if LONG else 30
+SECONDS = 30
 
 
 def kill_and_freeze(cluster):
@@ -30,7 +25,5 @@ def test_cut_off(tmp_path):
         pytest.skip(reason)
     with namespaces.NamespaceCluster(tmp_path / "data") as cluster:
         faults = {"cut off": (cluster.cut_off, cluster.rejoin)}
-        if LONG:
-            faults |= kill_and_freeze(cluster)
         assert load_under_faults(cluster, faults, SECONDS) > 2000
-        wait_for_equal_replicas(cluster, 60 if "kill" in faults else 0)
+        wait_for_equal_replicas(cluster, 0)

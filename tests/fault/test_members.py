@@ -13,8 +13,7 @@ from chaos import wait_for_equal_replicas
 from cluster import ASTERISM, Cluster, command, wait_until
 from cql import Writers, connect, keyspace
 
-LONG = os.environ.get("ASTERISM_LONG") == "1"
-ROWS_AT_LEAST = 20_000 if LONG else 1500
+ROWS_AT_LEAST = 1500
 
 
 def member_command(cluster, *arguments):

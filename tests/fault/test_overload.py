@@ -11,7 +11,7 @@ from cql import Raw, connect, keyspace
 from flood import Flood, percentile
 
 MEMORY_MB = 256
-SECONDS = 60 if os.environ.get("ASTERISM_LONG") else 10
+SECONDS = 60
 IDLE = 9_500  # a node takes 10,000 connections
 INSERT = ["INSERT INTO flood.t (k, v) VALUES (?, ?)"]
 

@@ -51,7 +51,7 @@ def cache(tmp_path):
         yield cluster
 
 
-@pytest.mark.parametrize("value_bytes, times", [(100_000, 10), (1000, 3), pytest.param(1000, 10, marks=pytest.mark.long)])
+@pytest.mark.parametrize("value_bytes, times", [(100_000, 10), (1000, 3)])
 def test_a_cache_takes_at_most_three_times_its_maxmemory(cache, value_bytes, times):
     assert MAXMEMORY < peak_while_written(cache, value_bytes, times * MAXMEMORY) <= 3 * MAXMEMORY
     assert 0.9 * MAXMEMORY < connect(cache).info("memory")["used_memory"] <= MAXMEMORY

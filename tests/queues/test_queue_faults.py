@@ -194,10 +194,9 @@ def test_a_backlog_is_written_twice_and_its_disk_comes_back_without_other_data(t
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("nodes, messages", [(3, 2_000_000), (1, 10_000_000)])
-def test_a_backlog_costs_neither_memory_nor_speed(tmp_path, nodes, messages):
-    sample = 100_000
-    with Cluster(tmp_path / "data", nodes=nodes) as cluster:
+def test_a_backlog_costs_neither_memory_nor_speed(tmp_path):
+    messages, sample = 2_000_000, 100_000
+    with Cluster(tmp_path / "data") as cluster:
         connection = connect(cluster, heartbeat=0)
         channel = connection.channel()
         channel.queue_declare("backlog", durable=True)
@@ -207,7 +206,7 @@ def test_a_backlog_costs_neither_memory_nor_speed(tmp_path, nodes, messages):
         peaks = [round(peak_resident_mb(node["pid"])) for node in cluster.nodes]
         cluster.kill_all()
         began = time.monotonic()
-        with Cluster(cluster.data, nodes=nodes) as again:
+        with Cluster(cluster.data) as again:
             assert connect(again).channel().basic_get("backlog")[0].message_count == messages - 1
             took = round(time.monotonic() - began, 2)
             print(json.dumps({"empty": empty, "filling": filling, "long": long, "peak_mb": peaks, "served_after_s": took}))

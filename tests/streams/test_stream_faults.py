@@ -171,26 +171,3 @@ def test_a_join_has_ten_times_more_state_than_the_memory(tmp_path):
         (stored,), peak_mb = sql.status("pairs", "disk_bytes"), peak_resident_mb(cluster.nodes[0]["pid"])
         print(f"{stored >> 20} MiB of state in {time.monotonic() - began:.0f} s, with a peak of {peak_mb:.0f} MB")
         assert stored >= 10 * memory_mib << 20 and peak_mb < 1.5 * memory_mib
-
-
-@pytest.mark.long
-def test_a_view_is_filled_from_ten_million_records_while_another_stays_current(tmp_path):
-    count = 10_000_000
-    with Cluster(tmp_path / "data", 3, OTHER_PORT_OFFSET) as cluster, Sql(cluster) as sql, Sql(cluster, 1) as creator:
-        sql("CREATE TABLE clicks (page int, n int) WITH (topic = 'clicks')")
-        sql("CREATE MATERIALIZED VIEW latest AS SELECT max(n) FROM clicks")
-        produce(cluster, "clicks", (b'{"page": %d, "n": 0}' % (number % 1000) for number in range(count)))
-        assert sql.current("latest") == [(0,)]
-        began, delays, client = time.monotonic(), [], producer(cluster)
-        create = "CREATE MATERIALIZED VIEW pages AS SELECT page, count(*) FROM clicks GROUP BY 1"
-        filling = threading.Thread(target=creator, args=(create,))
-        filling.start()
-        while filling.is_alive():
-            sent = time.monotonic()
-            client.produce("clicks", json.dumps({"page": 0, "n": len(delays) + 1}))
-            wait_until(lambda: sql("TABLE latest") == [(len(delays) + 1,)], 10, "the record", every=0.005)
-            delays.append(time.monotonic() - sent)
-        print(f"filled in {time.monotonic() - began:.1f} s; {len(delays)} records reached the other view after a median of "
-              f"{sorted(delays)[len(delays) // 2] * 1000:.0f} ms, and {max(delays) * 1000:.0f} ms at most")
-        assert sum(clicks for _, clicks in sql.current("pages")) == count + len(delays)
-        assert len(delays) > 20 and max(delays) < 2

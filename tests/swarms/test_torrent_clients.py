@@ -1,7 +1,6 @@
 """Real clients, each in a network namespace with no way out, fetch from three nodes and seed to them. Needs root."""
 
 import contextlib
-import os
 import random
 import subprocess
 
@@ -16,9 +15,6 @@ SIZE = 900_001
 WAYS = {"http": [], "udp": [word for k in (1, 2, 3) for word in ("--tracker", f"udp://{NETWORK}.{k}:6969/announce")],
         "dht": ["--no-tracker"]}
 CASES = [(client, way) for client in ("aria2", "transmission", "qbittorrent") for way in WAYS]
-# Transmission takes minutes to trust a DHT.
-if not os.environ.get("ASTERISM_LONG"):
-    CASES.remove(("transmission", "dht"))
 
 
 @pytest.fixture(scope="module")
@@ -96,8 +92,7 @@ def more_dht_nodes(nodes, folder, count):
 
 
 def test_clients_fetch_and_seed_by_each_way_while_a_seeding_node_is_killed(nodes, tmp_path):
-    long = ("transmission", "dht") in CASES
-    with Clients(nodes, tmp_path) as clients, more_dht_nodes(nodes, tmp_path, 10 if long else 0):
+    with Clients(nodes, tmp_path) as clients, more_dht_nodes(nodes, tmp_path, 10):
         links = {f"{client}-{way}": exchange(nodes, clients, f"{client}-{way}", client, WAYS[way], ["--upload-limit", "40K"],
                                              dht=way == "dht") for client, way in reversed(CASES)}
         wait_until(lambda: listed(nodes, "aria2-http")["uploaded"] > SIZE / 3, 90, "a part of the file", every=0.2)
@@ -105,4 +100,5 @@ def test_clients_fetch_and_seed_by_each_way_while_a_seeding_node_is_killed(nodes
         nodes.kill(2)
         for link in links.values():
             torrent(nodes, "get", link, "--into", "/in", "--detach")
-        wait_for_both_directions(nodes, clients, links, 500 if long else 150)
+        # Transmission takes minutes to trust a DHT.
+        wait_for_both_directions(nodes, clients, links, 500)

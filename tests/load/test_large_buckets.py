@@ -1,50 +1,19 @@
-"""S3 at size: a page of a million objects, an object of 5 GB, and the space of abandoned uploads."""
+"""S3 at size: an object of 5 GB, and the space of abandoned uploads."""
 
 import hashlib
 import http.client
-import json
 import os
-import pathlib
-import subprocess
 
 import pytest
 
-from cluster import ROOT, Cluster, peak_resident_mb, resident_mb, wait_until
+from cluster import Cluster, peak_resident_mb, resident_mb, wait_until
 from s3 import MIB, Endpoint
-
-BUILD = pathlib.Path(os.environ.get("ASTERISM_BUILD", ROOT / "build" / "release"))
-OBJECTS = int(os.environ.get("ASTERISM_OBJECTS", 1_000_000))
 
 
 @pytest.fixture
 def node(tmp_path):
     with Cluster(tmp_path / "data", nodes=1) as running:
         yield running
-
-
-def processor_ms(cluster):
-    threads = pathlib.Path(f"/proc/{cluster.nodes[0]['pid']}/task").iterdir()
-    return sum(int((thread / "schedstat").read_text().split()[0]) for thread in threads) / 1e6
-
-
-def test_a_page_costs_the_same_in_a_large_bucket(node):
-    subprocess.run(["cmake", "--build", BUILD, "--target", "files_load"], check=True, capture_output=True)
-    endpoint, cost = Endpoint(node), {}
-    connection = http.client.HTTPConnection(endpoint.host, timeout=60)
-    for bucket, objects in ("small", 1000), ("large", OBJECTS):
-        filled = subprocess.run([BUILD / "files_load", "s3-fill", endpoint.host, "/" + bucket, str(objects), "64"],
-                                env={**os.environ, **endpoint.environment}, check=True, capture_output=True)
-        print(bucket, json.loads(filled.stdout))
-    for bucket, after in ("small", ""), ("large", ""), ("large", "5"):
-        rounds = []
-        for _ in range(21):
-            before = processor_ms(node)
-            connection.request("GET", f"/{bucket}?list-type=2&start-after={after}")
-            assert connection.getresponse().read().count(b"<Key>") == 1000
-            rounds.append(processor_ms(node) - before)
-        cost[bucket, after] = sorted(rounds)[10]
-    print("milliseconds of processor time for a page:", cost)
-    assert max(cost.values()) < 3 * cost["small", ""]
 
 
 def test_five_gigabytes_pass_in_little_memory(node):

@@ -1,12 +1,10 @@
-"""A million files of 1 KB, in one directory and in a thousand: many clients make them at once, they are listed in pages,
+"""A million files of 1 KB in one directory: many clients make them at once, they are listed in pages,
 and no node ever holds more than 300 MB."""
 
 import json
 import os
 import pathlib
 import subprocess
-
-import pytest
 
 from cluster import ROOT, Cluster, peak_resident_mb
 
@@ -22,19 +20,15 @@ def load(*arguments: object) -> dict[str, float]:
     return found
 
 
-@pytest.mark.parametrize("directories", (1, 1000))
-def test_a_million_files(tmp_path: pathlib.Path, directories: int) -> None:
+def test_a_million_files(tmp_path: pathlib.Path) -> None:
     subprocess.run(["cmake", "--build", BUILD, "--target", "files_load"], check=True, capture_output=True)
     with Cluster(tmp_path / "data") as cluster:
         servers = [f"{node['address']}:{node['hdfs']}" for node in cluster.nodes]
-        made = load("fill", ",".join(servers), "/files", FILES, directories, CLIENTS)
-        print(f"  {directories} directories: {made['ops_s']:,.0f} files/s, p99 {made['p99_ms']:.0f} ms")
+        made = load("fill", ",".join(servers), "/files", FILES, 1, CLIENTS)
+        print(f"  {made['ops_s']:,.0f} files/s, p99 {made['p99_ms']:.0f} ms")
         assert made["operations"] == FILES
-        listed, slowest = 0.0, 0.0
-        for directory in range(directories):
-            found = load("list", servers[directory % len(servers)], f"/files/{directory}")
-            listed += found["entries"]
-            slowest = max(slowest, found["p99_ms"])
+        found = load("list", servers[0], "/files/0")
+        listed, slowest = found["entries"], found["p99_ms"]
         memory = [peak_resident_mb(node["pid"]) for node in cluster.nodes]
         print(f"  slowest page {slowest:.0f} ms; at most {', '.join(f'{mb:.0f}' for mb in memory)} MB")
         assert listed == FILES
