@@ -87,7 +87,7 @@ function(add_fuzzer name source)
   # An input of SQL's binder takes milliseconds, so time bounds a run too. -timeout finds an input that hangs.
   add_test(NAME fuzz.${name}.${stem}
            COMMAND ${name}_${stem} -seed=1 -runs=20000 -max_total_time=45 -timeout=30 -len_control=0 -max_len=512)
-  set_tests_properties(fuzz.${name}.${stem} PROPERTIES TIMEOUT 120 LABELS fuzz)
+  set_tests_properties(fuzz.${name}.${stem} PROPERTIES TIMEOUT 120 LABELS "fuzz;long")
 endfunction()
 
 # asterism_folder(NAME [DEPENDS folder…] [LIBRARIES target…] [COLD path…] [HOT path…] [APART path…]

@@ -9,6 +9,8 @@ import pytest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "lib"))
 
+import suites
+
 # The only reasons for which a test may be skipped. Any other skip is a failure.
 ALLOWED_SKIPS = [
     # Whoever runs the tests need not be root, and a container may forbid namespaces, mounts and cgroups.
@@ -52,14 +54,37 @@ def pytest_make_collect_report():
     forbid_skip((yield).get_result())
 
 
+def pytest_addoption(parser):
+    parser.addoption("--suite", help="run only the tests of this suite, as ctest does")
+
+
 def pytest_configure(config):
-    config.addinivalue_line("markers", "long: runs only in the configuration `long`, see CMakeLists.txt")
-    config.addinivalue_line("markers", "needs(service, ...): deselected in a build that lacks one of these services")
+    for description in suites.MARKS.values():
+        config.addinivalue_line("markers", description)
+
+
+def closest_tier_mark(node):
+    return next((suites.Mark(mark.name, **mark.kwargs) for mark in node.iter_markers() if mark.name in suites.TIERS),
+                suites.Mark())
+
+
+def suite_of(item):
+    return suites.suite_name(item.path, closest_tier_mark(item.getparent(pytest.Module)), closest_tier_mark(item))
+
+
+def of_other_suites(items, name):
+    """Fails if a test belongs to a suite that ctest does not have, since that test would never run."""
+    declared = {suite.name for path in {item.path for item in items} for suite in suites.suites_of(path)}
+    if unknown := {suite_of(item) for item in items} - declared:
+        raise pytest.UsageError(f"the marks of {', '.join(unknown)} are not written as pytest.mark.TIER in the tests' file")
+    return [item for item in items if suite_of(item) != name]
 
 
 def pytest_collection_modifyitems(config, items):
-    lacking = set(os.environ.get("ASTERISM_LACKING", "").split(","))
-    left_out = [item for item in items if any(lacking & set(mark.args) for mark in item.iter_markers("needs"))]
+    lacking, suite = os.environ.get("ASTERISM_LACKING", ""), config.getoption("suite")
+    left_out = of_other_suites(items, suite) if suite else []
+    left_out += [item for item in items if item not in left_out and
+                 any(suites.lacks(mark.args, lacking) for mark in item.iter_markers("needs"))]
     config.hook.pytest_deselected(items=left_out)
     items[:] = [item for item in items if item not in left_out]
 

@@ -12,6 +12,8 @@ import pytest
 from applications import FLAGS, app, call, deploy, environment, erlang, listed, post
 from cluster import OTHER_PORT_OFFSET, Cluster, answers, command, wait_until
 
+pytestmark = [pytest.mark.quick(seconds=30), pytest.mark.needs("applications")]
+
 PEER = """
 local peer = {}
 function peer.echo(value) return value end
@@ -117,7 +119,7 @@ def test_casts_are_slowed_through_any_node_and_all_arrive(cluster, peer):
     assert listed(cluster, "peer") == before
 
 
-@pytest.mark.long
+@pytest.mark.long(seconds=30)
 @pytest.mark.parametrize("node", ["N1", "N3"])
 def test_a_node_whose_messages_nobody_receives_is_disconnected(cluster, node):
     before = deploy(cluster, "deaf", """return {ping = function() return 1 end,
@@ -163,7 +165,7 @@ def test_a_tick_is_never_answered(cluster):
         assert time.monotonic() - began > 2
 
 
-@pytest.mark.parametrize("ticktime, seconds", [(4, 7), pytest.param(300, 70, marks=pytest.mark.long)])
+@pytest.mark.parametrize("ticktime, seconds", [(4, 7), pytest.param(300, 70, marks=pytest.mark.long(seconds=70))])
 def test_an_idle_node_stays_connected_with_any_ticktime(cluster, ticktime, seconds):
     erlang(cluster, f"""pong = net_adm:ping(N1), monitor_node(N1, true),
         receive Any -> error(Any) after {seconds}000 -> ok end""", "-kernel", "net_ticktime", str(ticktime), name="idle")

@@ -10,6 +10,8 @@ import requests
 from applications import app, call, deploy, listed, post, refusal, written
 from cluster import PORT_OFFSET, command, wait_until
 
+pytestmark = pytest.mark.long(seconds=40)
+
 PORT = 8080 + PORT_OFFSET
 FAULTS = """local faults = {}
 function faults.long() local half = ("x"):rep(1300000) return half .. half end

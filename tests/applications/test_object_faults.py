@@ -11,6 +11,8 @@ from applications import call, deploy, erlang, objects
 from cluster import Cluster, command, wait_until
 from views import Sql
 
+pytestmark = pytest.mark.long(seconds=100)
+
 # The count is kept in memory, so that a second instance would repeat a value.
 COUNTERS = """local counter = {}
 function counter:init() self.count = state.get("count") or 0 end
@@ -97,7 +99,6 @@ def test_no_state_or_timer_is_lost_under_faults(tmp_path):
             assert objects(again, "counters")["objects"] == 3001
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("keys", [1, 1000, 1_000_000])
 def test_calls_a_second(tmp_path, keys):
     with Cluster(tmp_path / "data") as cluster:

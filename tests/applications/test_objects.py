@@ -9,6 +9,8 @@ import requests
 from applications import OBJECT_TOURS, app, call, deploy, erlang, listed, objects, post, refusal
 from cluster import PORT_OFFSET, ROOT, Cluster, command, wait_until
 
+pytestmark = pytest.mark.long(seconds=50)
+
 PORT = 8080 + PORT_OFFSET
 TOOLS = """local o = {}
 function o:init() self.calls = 0 end

@@ -4,10 +4,13 @@ import collections
 import socket
 import time
 
+import pytest
 import requests
 
 from applications import app, call, deploy, listed, post
 from cluster import PORT_OFFSET, Cluster, command, wait_until
+
+pytestmark = pytest.mark.long(seconds=20)
 
 PORT = 8080 + PORT_OFFSET
 SOURCE = """return {

@@ -10,6 +10,8 @@ import pytest
 from applications import app, call, deploy, post, refusal
 from cluster import command
 
+pytestmark = pytest.mark.long(seconds=20)
+
 SOURCE = """local values = {query = db.query, echo = function(value) return value end, bytes = function() return "\\xff" end}
 function values.init()
   db.query("CREATE KEYSPACE IF NOT EXISTS v WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 3}")

@@ -11,6 +11,8 @@ import ethereum
 import shop
 from cluster import OTHER_PORT_OFFSET, Cluster, command, nodes_agree, wait_until
 
+pytestmark = pytest.mark.long(seconds=80)
+
 
 @pytest.fixture(scope="module")
 def folder(cluster, tmp_path_factory):

@@ -11,6 +11,8 @@ import shop
 from bucket import LOSE_ANSWER, NAME, Bucket
 from cluster import OTHER_PORT_OFFSET, Cluster, command
 
+pytestmark = pytest.mark.long(seconds=50)
+
 URL = f"s3://{NAME}/site=1/shop"
 LOCK = "site=1/shop/lock"
 

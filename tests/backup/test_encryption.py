@@ -11,6 +11,8 @@ import shop
 from bucket import NAME, Bucket
 from cluster import OTHER_PORT_OFFSET, Cluster, command
 
+pytestmark = pytest.mark.long(seconds=20)
+
 WORDS = b"the plans of the board"
 
 

@@ -6,6 +6,8 @@ import queues
 import shop
 from cluster import Cluster, command
 
+pytestmark = pytest.mark.long(seconds=30)
+
 
 @pytest.fixture(scope="module")
 def saved(tmp_path_factory):

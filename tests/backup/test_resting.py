@@ -11,6 +11,8 @@ from cluster import OTHER_PORT_OFFSET, Cluster, command, wait_until
 from queues import bodies, confirming, next_message, ready
 from zookeeper import RawSession, jute, kazoo
 
+pytestmark = pytest.mark.long(seconds=30)
+
 STARTER = """
 local keys = require "keys"
 local starter = {}

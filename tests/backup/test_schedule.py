@@ -11,6 +11,8 @@ import shop
 from bucket import ACCESS_KEY, NAME, SECRET_KEY, SESSION_TOKEN, Bucket
 from cluster import OTHER_PORT_OFFSET, Cluster, command, own_status, wait_until
 
+pytestmark = pytest.mark.long(seconds=20)
+
 URL = f"s3://{NAME}/shop"
 
 

@@ -2,8 +2,12 @@
 
 import re
 
+import pytest
+
 from cluster import ROOT
 from typed_pages import check, checkout, steps_of_blocks
+
+pytestmark = pytest.mark.long(seconds=10, lock="standard_ports")
 
 PAGE = (ROOT / "docs/start/application.md").read_text()
 PYTHON_BLOCK = re.compile(r"^```python\n(.*?)^```", re.M | re.S)

@@ -8,6 +8,8 @@ import pytest
 
 from pretended import command, serving, status_of
 
+pytestmark = pytest.mark.long(seconds=30)
+
 
 def verifying(name, code, body):
     return {**serving(name), ("POST", "/verify"): (code, body)}

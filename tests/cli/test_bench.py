@@ -9,6 +9,8 @@ import pytest
 
 from cluster import ASTERISM, OTHER_PORT_OFFSET, Cluster, wait_until
 
+pytestmark = pytest.mark.long(seconds=30)
+
 FIGURES = {"operations", "ops_per_s", "p50_ms", "p95_ms", "p99_ms", "p999_ms", "max_ms"}
 
 

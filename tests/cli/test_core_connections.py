@@ -21,6 +21,8 @@ from cluster import OTHER_PORT_OFFSET, Cluster, wait_until
 from databases import must
 from views import Sql
 
+pytestmark = pytest.mark.long(seconds=20)
+
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory):

@@ -17,6 +17,8 @@ from cluster import OTHER_PORT_OFFSET, Cluster, command, find_paths, is_alive, w
 from cores import assert_apart, assert_shards_and_voters_apart, holders_of_pieces
 from kafka_load import Producer
 
+pytestmark = pytest.mark.long(seconds=50)
+
 
 def must(cluster, *words):
     done = command(*words, "--data", cluster.data)

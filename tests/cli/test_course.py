@@ -2,8 +2,12 @@
 
 import re
 
+import pytest
+
 from cluster import ROOT, command
 from typed_pages import check, checkout, steps_of_blocks
+
+pytestmark = pytest.mark.long(seconds=40, lock="standard_ports")
 
 COURSE = (ROOT / "docs/learn/course.md").read_text()
 

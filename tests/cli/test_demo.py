@@ -12,6 +12,8 @@ from cluster import OTHER_PORT_OFFSET, Cluster, command, nodes_agree, wait_until
 from databases import sql
 from demo import SERVICES, running_demo
 
+pytestmark = pytest.mark.long(seconds=20)
+
 
 @pytest.fixture(scope="module")
 def real(tmp_path_factory):

@@ -6,6 +6,8 @@ import subprocess
 
 import pytest
 
+pytestmark = pytest.mark.long(seconds=20)
+
 ASTERISM = os.environ.get("ASTERISM", "./asterism")
 
 

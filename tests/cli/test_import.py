@@ -13,6 +13,8 @@ import pytest
 
 from cluster import ASTERISM, Cluster, wait_until
 
+pytestmark = pytest.mark.long(seconds=30)
+
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory):

@@ -12,6 +12,8 @@ from cluster import ASTERISM, wait_until
 from machines import machines
 from namespaces import NETWORK
 
+pytestmark = pytest.mark.long(seconds=50)
+
 SECOND, THIRD = "n203-0-113-2", "n203-0-113-3"
 ADMIN = ["--ca", "ca.pem", "--user", "admin", "--password-file", "password"]
 REPLICATED = "WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 3}"

@@ -13,6 +13,8 @@ import pytest
 from cluster import ASTERISM, OTHER_PORT_OFFSET, Cluster, nodes_agree, wait_until
 from pretended import Node, serving, status_of, unused_port
 
+pytestmark = pytest.mark.long(seconds=30)
+
 
 @pytest.fixture(scope="module")
 def real(tmp_path_factory):

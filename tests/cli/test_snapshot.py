@@ -12,6 +12,8 @@ import pytest
 
 from cluster import ASTERISM, OTHER_PORT_OFFSET, Cluster, wait_until
 
+pytestmark = pytest.mark.long(seconds=30)
+
 
 def run(data, *arguments, timeout=60, input=None):
     return subprocess.run([ASTERISM, *map(str, arguments), "--data", str(data)], capture_output=True, text=True,

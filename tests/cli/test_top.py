@@ -16,6 +16,8 @@ import pytest
 
 from pretended import ASTERISM, command, status_of
 
+pytestmark = pytest.mark.long(seconds=30)
+
 
 def loaded(name, cpu=lambda asked: 0.0, **load):
     """A node whose processor time is a function of how often it was asked."""

@@ -9,6 +9,8 @@ import pytest
 from cluster import ASTERISM, Cluster, wait_until
 from kafka_clients import Confluent, Member, bootstrap
 
+pytestmark = pytest.mark.long(seconds=20)
+
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory):

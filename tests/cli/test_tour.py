@@ -10,6 +10,8 @@ import pytest
 from cluster import ROOT
 from typed_pages import check, checkout, start, steps_of_blocks
 
+pytestmark = pytest.mark.long(seconds=10, lock="standard_ports")
+
 TOUR = (ROOT / "docs/start/tour.md").read_text()
 
 

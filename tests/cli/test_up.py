@@ -12,6 +12,8 @@ import pytest
 
 from cluster import PORT_OFFSET, Cluster, is_alive, wait_until
 
+pytestmark = pytest.mark.long(seconds=50)
+
 ASTERISM = os.environ.get("ASTERISM", "./asterism")
 CQL, HTTP = 9042 + PORT_OFFSET, 7070 + PORT_OFFSET
 

@@ -12,6 +12,8 @@ import pytest
 from cluster import Cluster
 from pretended import ASTERISM, command, serving
 
+pytestmark = pytest.mark.long(seconds=20)
+
 ADMIN = "correct horse"
 
 

@@ -12,6 +12,8 @@ import pytest
 
 from cluster import ASTERISM, Cluster
 
+pytestmark = pytest.mark.long(seconds=30)
+
 HOSTILE = "a\x1b[2Jb\u009bc\u202ed\tü"
 SHOWN = r"a\x1b[2Jb\u009bc\u202ed\tü"
 

@@ -9,6 +9,8 @@ from cassandra.query import SimpleStatement
 from cluster import Cluster, wait_until
 from cql import CL, connect, keyspace
 
+pytestmark = pytest.mark.quick(seconds=10)
+
 
 @pytest.fixture
 def three(tmp_path):

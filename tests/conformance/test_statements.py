@@ -7,6 +7,8 @@ from cassandra import InvalidRequest
 from cassandra.concurrent import execute_concurrent
 from cassandra.query import BatchStatement, BatchType, SimpleStatement
 
+pytestmark = pytest.mark.quick(seconds=10)
+
 ROWS = 100_000
 
 

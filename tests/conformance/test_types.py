@@ -11,6 +11,8 @@ from cassandra.util import OrderedMapSerializedKey, SortedSet, Date, Duration, T
 
 from cql import connect, keyspace
 
+pytestmark = pytest.mark.quick(seconds=10)
+
 UUID_MAX = uuid.UUID(int=2**128 - 1)
 TIMEUUID = uuid.UUID("fffffeff-ffff-1fff-bfff-ffffffffffff")
 

@@ -13,10 +13,14 @@ import struct
 import sys
 import time
 
+import pytest
+
 sys.path.insert(0, str(pathlib.Path(__file__).parent))
 
 from cluster import is_alive, wait_until
 from conftest import run
+
+pytestmark = pytest.mark.long(seconds=30)
 
 
 def ask(cluster, method, path, body=None, headers=None, node=0):

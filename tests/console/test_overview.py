@@ -12,6 +12,8 @@ from cluster import command, wait_until
 from conftest import run
 from demo import SERVICES, running_demo
 
+pytestmark = pytest.mark.long(seconds=20)
+
 PHONE = 360, 740
 # Each page, and what shows that it has the demo's data.
 PAGES = {

@@ -8,6 +8,7 @@ import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).parent))
 
+import pytest
 from selenium.webdriver.common.action_chains import ActionChains
 from selenium.webdriver.common.by import By
 from selenium.webdriver.common.keys import Keys
@@ -15,6 +16,8 @@ from selenium.webdriver.support.ui import Select
 
 from cluster import answers, command, wait_until
 from conftest import load, run
+
+pytestmark = pytest.mark.long(seconds=40)
 
 
 def at(cluster, node=0):

@@ -16,6 +16,8 @@ import pytest
 from cluster import OTHER_PORT_OFFSET, Cluster, wait_until
 from ipfs import Ipfs
 
+pytestmark = [pytest.mark.quick(seconds=10), pytest.mark.needs("content")]
+
 RAW, DAG_PB = 0x55, 0x70
 PAGE = b"<!DOCTYPE html><title>home</title>"
 LEAVES = [random.Random(seed).randbytes(300_000) for seed in range(10)]

@@ -10,6 +10,8 @@ import requests
 from cluster import ASTERISM, wait_until
 from ipfs import IpfsError
 
+pytestmark = [pytest.mark.quick(seconds=10), pytest.mark.needs("content")]
+
 # The first test vector of RFC 8032.
 SEED = bytes.fromhex("9d61b19deffd5a60ba844af492ec2cc44449c5697b326919703bac031cae7f60")
 PUBLIC_KEY = bytes.fromhex("d75a980182b10ab7d54bfed3c964073a0ee172f3daa62325af021a68f707511a")

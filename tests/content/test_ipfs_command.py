@@ -9,9 +9,12 @@ import re
 import subprocess
 import threading
 
+import pytest
 import requests
 
 from cluster import ASTERISM, OTHER_PORT_OFFSET, Cluster, command, wait_until
+
+pytestmark = [pytest.mark.quick(seconds=10), pytest.mark.needs("content")]
 
 DOCS = [pathlib.Path(__file__).resolve().parents[2] / page
         for page in ["docs/services/content/README.md", "docs/services/content/pins.md"]]

@@ -12,6 +12,8 @@ from cluster import ROOT, Cluster
 from npm import install
 from transfers import LIMIT_S, check_fetching, check_serving, make_folder
 
+pytestmark = pytest.mark.long(seconds=30)
+
 SCRIPTS = pathlib.Path(__file__).resolve().parent / "helia"
 FOLDER = pathlib.Path(os.environ.get("ASTERISM_BUILD", ROOT / "build" / "release")) / "helia"
 FILES, LARGE_MB = 100, 24

@@ -21,6 +21,8 @@ from cluster import OTHER_PORT_OFFSET, ROOT, Cluster, command, wait_until
 from ipfs import Ipfs, IpfsError, Symlink, multipart
 from npm import install
 
+pytestmark = [pytest.mark.quick(seconds=20), pytest.mark.needs("content")]
+
 CLIENTS = pathlib.Path(__file__).resolve().parent / "clients"
 FOLDER = pathlib.Path(os.environ.get("ASTERISM_BUILD", ROOT / "build" / "release")) / "content_clients"
 HELLO = "QmT78zSuBmuS4z925WZfrqQ1qHaJ56DQaTfyMUF7F8ff5o"

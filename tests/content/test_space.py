@@ -11,6 +11,8 @@ import pytest
 from cluster import Cluster, command, find_paths, wait_until
 from ipfs import Ipfs, IpfsError
 
+pytestmark = [pytest.mark.quick(seconds=10), pytest.mark.needs("content")]
+
 MIB = 1 << 20
 
 
@@ -56,7 +58,7 @@ def test_gc_rewrites_sparse_packs(cluster, nodes, tmp_path):
     assert all(nodes[1].cat(path) == content for path, content in kept.items())
 
 
-@pytest.mark.long
+@pytest.mark.long(seconds=100)
 def test_disks_get_their_space_back_through_kills(tmp_path):
     with Cluster(tmp_path / "data") as cluster, concurrent.futures.ThreadPoolExecutor(1) as pool:
         kept = pin_two_of(Ipfs.of(cluster), 600)
@@ -74,7 +76,7 @@ def test_disks_get_their_space_back_through_kills(tmp_path):
         assert all(Ipfs.of(cluster, 1).cat(path) == content for path, content in kept.items())
 
 
-@pytest.mark.long
+@pytest.mark.long(seconds=130)
 def test_what_a_name_leads_to_does_not_expire(tmp_path):
     with Cluster(tmp_path / "data", nodes=1, ipfs_unpinned_minutes=1) as cluster:
         ipfs = Ipfs.of(cluster)

@@ -3,8 +3,12 @@
 import datetime
 import shutil
 
+import pytest
+
 from cluster import Cluster, wait_until
 from databases import instance, must, settled, sql
+
+pytestmark = pytest.mark.long(seconds=20)
 
 BULK = "CREATE TABLE bulk AS SELECT repeat('x', 1000) FROM generate_series(1, 70000); DROP TABLE bulk"
 

@@ -6,6 +6,8 @@ import pytest
 from cluster import Cluster
 from databases import connect, must, sql, tool
 
+pytestmark = pytest.mark.long(seconds=30)
+
 GUIDE = """
 CREATE USER chat PASSWORD 'any';
 CREATE DATABASE chat OWNER chat;

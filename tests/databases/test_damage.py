@@ -10,6 +10,8 @@ import pytest
 from cluster import OTHER_PORT_OFFSET, Cluster, command, wait_until
 from databases import REPLICA, connect, instance, must, settled, sql, tool
 
+pytestmark = [pytest.mark.quick(seconds=20), pytest.mark.needs("databases")]
+
 PAGE, ROWS = 8192, 5000
 FRESH = {"options": "-c asterism.max_lag_ms=0"}
 BY_INDEX = "SET enable_seqscan = off; SET enable_indexonlyscan = off"
@@ -124,7 +126,7 @@ def test_a_primary_with_a_truncated_table_stores_no_base_backup(cluster, tmp_pat
         assert_whole(new, standbys=0)
 
 
-@pytest.mark.long
+@pytest.mark.long(seconds=30)
 @pytest.mark.parametrize("relation, harm", [("ledger", os.remove), ("ledger", zero), ("ledger", flip), ("ledger", flip_position),
                                             ("ledger_pkey", truncate), ("ledger_pkey", zero)])
 def test_other_damage_of_the_primary_is_found_too(cluster, relation, harm):
@@ -136,7 +138,7 @@ def test_other_damage_of_the_primary_is_found_too(cluster, relation, harm):
     assert_whole(cluster)
 
 
-@pytest.mark.long
+@pytest.mark.long(seconds=30)
 def test_damaged_standbys_hold_up_no_base_backup(cluster):
     _, first, second = settled(cluster)
     truncate(file_of(cluster, first))
@@ -151,7 +153,7 @@ def test_damaged_standbys_hold_up_no_base_backup(cluster):
     assert_whole(cluster)
 
 
-@pytest.mark.long
+@pytest.mark.long(seconds=30)
 def test_the_last_good_copy_outlasts_a_damaged_base_backup(cluster, tmp_path):
     """Two servers with the same damage confirm a base backup like one of a release that checked none."""
     primary, alike, good = settled(cluster)
@@ -175,7 +177,7 @@ def test_the_last_good_copy_outlasts_a_damaged_base_backup(cluster, tmp_path):
     assert_whole(cluster)
 
 
-@pytest.mark.long
+@pytest.mark.long(seconds=30)
 def test_a_base_backup_waits_for_a_standby(cluster):
     primary, *standbys = settled(cluster)
     must(cluster, "db", "settings", "shared_preload_libraries=missing")
@@ -189,7 +191,7 @@ def test_a_base_backup_waits_for_a_standby(cluster):
     assert settled(cluster) == [primary, *standbys]
 
 
-@pytest.mark.long
+@pytest.mark.long(seconds=30)
 @pytest.mark.parametrize("nodes", [1, 2])
 def test_small_clusters_store_base_backups(tmp_path, nodes):
     with Cluster(tmp_path / "data", nodes) as cluster:
@@ -197,7 +199,7 @@ def test_small_clusters_store_base_backups(tmp_path, nodes):
         store_base(cluster)
 
 
-@pytest.mark.long
+@pytest.mark.long(seconds=30)
 def test_a_busy_primary_is_never_taken_for_damaged(cluster, tmp_path):
     (tmp_path / "churn.sql").write_text("""
         CREATE TABLE churn:client_id AS SELECT i, md5(i::text) FROM generate_series(1, 20000) i;

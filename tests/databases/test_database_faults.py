@@ -12,6 +12,8 @@ import pytest
 from cluster import Cluster, wait_until
 from databases import REPLICA, WAITING_COMMITS, Load, connect, instance, must, processes, settled, signal_server, sql
 
+pytestmark = [pytest.mark.quick(seconds=30), pytest.mark.needs("databases")]
+
 POSTMASTER = "--listen_addresses"
 FAILOVER_SECONDS_MAX = 10
 
@@ -38,7 +40,7 @@ def test_the_primarys_node_is_cut_off_frozen_and_killed(cluster):
     fail_over(cluster, [(cluster.cut_off, cluster.rejoin), (cluster.freeze, cluster.thaw), (cluster.kill, cluster.start)])
 
 
-@pytest.mark.long
+@pytest.mark.long(seconds=20)
 def test_the_primarys_processes_are_killed_and_frozen(cluster):
     def fault(title, number):
         harmed = set()
@@ -67,7 +69,7 @@ def test_nobody_learns_of_a_cancelled_commit_that_the_group_lacks(cluster):
     assert sql(cluster, "SELECT count(*) FROM appended") == 0
 
 
-@pytest.mark.long
+@pytest.mark.long(seconds=20)
 def test_a_primary_that_was_cut_off_answers_no_stale_read(cluster):
     primary, other, _ = settled(cluster)
     with connect(cluster, primary) as reader:
@@ -77,7 +79,7 @@ def test_a_primary_that_was_cut_off_answers_no_stale_read(cluster):
             reader.execute("TABLE appended")
 
 
-@pytest.mark.long
+@pytest.mark.long(seconds=20)
 def test_folders_are_lost_all_nodes_are_killed_and_members_change(cluster):
     with Load(cluster) as load:
         for _ in range(2):
@@ -100,7 +102,7 @@ def test_folders_are_lost_all_nodes_are_killed_and_members_change(cluster):
         load.goes_on()
 
 
-@pytest.mark.long
+@pytest.mark.long(seconds=20)
 def test_the_log_stays_bounded_and_a_failover_may_cut_a_record(cluster):
     megabytes = "SELECT count(pg_logical_emit_message(true, '', repeat('x', 3 << 20))) FROM generate_series(1, {})"
     must(cluster, "db", "settings", "asterism.history_hours=0")
@@ -122,7 +124,7 @@ def test_the_log_stays_bounded_and_a_failover_may_cut_a_record(cluster):
         assert sql(cluster, "SELECT count(*) FROM appended", node, REPLICA, options="-c asterism.max_lag_ms=0") == 4
 
 
-@pytest.mark.long
+@pytest.mark.long(seconds=20)
 def test_standbys_resume_in_their_folders_when_all_nodes_were_killed(cluster):
     with Load(cluster) as load:
         for _ in range(2):
@@ -137,7 +139,7 @@ def test_standbys_resume_in_their_folders_when_all_nodes_were_killed(cluster):
             assert all(mark.exists() for mark in marks)
 
 
-@pytest.mark.long
+@pytest.mark.long(seconds=20)
 def test_a_standby_that_catches_up_finds_no_torn_record(cluster):
     """Each timeline begins within a page, from where the node sends it in pieces."""
     for _ in range(3):

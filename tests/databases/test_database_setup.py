@@ -13,6 +13,8 @@ from cluster import OTHER_PORT_OFFSET, PORT_OFFSET, Cluster, command, wait_until
 from databases import REPLICA, connect, must, settled, sql
 from postgresql import PROGRAMS
 
+pytestmark = pytest.mark.long(seconds=20)
+
 
 def test_clients_log_in_as_roles_over_tls(tmp_path):
     (tmp_path / "password").write_text("lovelace-1815")

@@ -10,6 +10,8 @@ import pytest
 from cluster import answers, command, wait_until
 from databases import REPLICA, connect, must, processes, settled, sql, tool
 
+pytestmark = [pytest.mark.quick(seconds=20), pytest.mark.needs("databases")]
+
 
 def test_nothing_runs_before_the_first_login(cluster):
     address = cluster.nodes[0]["address"], cluster.nodes[0]["postgresql"]

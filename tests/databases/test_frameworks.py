@@ -12,6 +12,8 @@ import pytest
 from cluster import OTHER_PORT_OFFSET, Cluster
 from databases import REPLICA, settled, sql
 
+pytestmark = pytest.mark.long(seconds=30)
+
 HERE = pathlib.Path(__file__).parent
 PGJDBC = os.environ.get("ASTERISM_PGJDBC", "/usr/share/java/postgresql.jar")
 MANAGE = os.environ.get("ASTERISM_DJANGO_PYTHON", sys.executable), HERE / "django_site/manage.py"

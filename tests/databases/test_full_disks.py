@@ -11,6 +11,8 @@ import pytest
 from cluster import Cluster, command, wait_until
 from databases import REPLICA, connect, instance, must, settled, sql, tool
 
+pytestmark = pytest.mark.long(seconds=120)
+
 MIB = 1 << 20
 DISK_MIB = 400
 # They do not compress.

@@ -10,6 +10,8 @@ import pytest
 from cluster import OTHER_PORT_OFFSET, Cluster, command, wait_until
 from databases import REPLICA, Load, connect, must, processes, settled, signal_server, sql, tool
 
+pytestmark = pytest.mark.long(seconds=130)
+
 FRESH = {"options": "-c asterism.max_lag_ms=0"}
 ON_MAIN = {"dbname": "postgres", "options": "-c asterism.instance=main"}
 

@@ -15,6 +15,8 @@ import pytest
 from cluster import Cluster, wait_until
 from databases import REPLICA, WAITING_COMMITS, Load, connect, instance, must, processes, settled, signal_server, sql
 
+pytestmark = pytest.mark.long(seconds=90)
+
 FRESH = {"options": "-c asterism.max_lag_ms=0"}
 EXT4_SHUTDOWN, WITHOUT_FLUSH = 0x8004587D, 2
 DATA_MB = int(os.environ.get("ASTERISM_DATABASE_MB", 5))

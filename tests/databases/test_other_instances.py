@@ -8,6 +8,8 @@ import pytest
 from cluster import OTHER_PORT_OFFSET, Cluster
 from databases import connect, must, sql, tool
 
+pytestmark = pytest.mark.long(seconds=20)
+
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory):

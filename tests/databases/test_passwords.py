@@ -8,6 +8,8 @@ import pytest
 from cluster import OTHER_PORT_OFFSET, Cluster, command, wait_until
 from databases import REPLICA, connect, must, settled, sql
 
+pytestmark = [pytest.mark.quick(seconds=20), pytest.mark.needs("databases")]
+
 ADMIN = {"user": "admin", "password": "lovelace-1815", "dbname": "postgres"}
 
 

@@ -9,6 +9,8 @@ import pytest
 from cluster import Cluster, wait_until
 from databases import connect, must, settled, sql
 
+pytestmark = [pytest.mark.quick(seconds=10), pytest.mark.needs("databases")]
+
 BULK_COMMITS = 20
 
 

@@ -11,6 +11,8 @@ import pytest
 from cluster import ROOT, wait_until
 from databases import processes
 
+pytestmark = pytest.mark.long(seconds=30)
+
 # Files in the current folder are their state.
 MOCKS = {
     "build/release/asterism": 'echo "started $*"; cat',

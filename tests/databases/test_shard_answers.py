@@ -11,6 +11,8 @@ import tpch_workload as tpch
 from cluster import Cluster
 from databases import connect, must
 
+pytestmark = pytest.mark.long(seconds=30)
+
 SEEDS = range(int(os.environ.get("ASTERISM_SHARD_SEEDS", 3)))
 SCHEMA = """DROP SCHEMA public CASCADE; CREATE SCHEMA public;
     CREATE TABLE a (k int PRIMARY KEY, v int, s text); CREATE TABLE b (v int, k bigint, s text);

@@ -17,6 +17,8 @@ from databases import connect, must, settled, sql, tool
 from postgresql import PROGRAMS
 from shards import key_on, on_each_shard, on_shard
 
+pytestmark = pytest.mark.long(seconds=100)
+
 KEYS = {"accounts": "aid", "tellers": "tid", "branches": "bid", "history": "aid"}
 SUMS = """SELECT (SELECT sum(abalance) FROM pgbench_accounts), (SELECT sum(tbalance) FROM pgbench_tellers),
                  (SELECT sum(bbalance) FROM pgbench_branches), (SELECT sum(delta) FROM pgbench_history)"""

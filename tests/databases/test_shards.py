@@ -17,6 +17,8 @@ from cluster import Cluster, command, wait_until
 from databases import REPLICA, connect, must, settled, sql, tool
 from shards import key_on, on_each_shard, on_shard, refused
 
+pytestmark = pytest.mark.long(seconds=50)
+
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory):

@@ -10,6 +10,8 @@ import requests
 
 from cluster import PORT_OFFSET, Cluster, command
 
+pytestmark = pytest.mark.long(seconds=40, program="tests/example")
+
 PORT = 7100 + PORT_OFFSET
 
 

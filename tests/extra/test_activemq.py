@@ -6,9 +6,13 @@ import pathlib
 import subprocess
 import threading
 
+import pytest
+
 from cluster import Cluster, wait_until
 from kafka_java import BUILD, install_jars
 from queues import OPENWIRE_PORT, Stomp, connect_amqp1, queue_command
+
+pytestmark = pytest.mark.extra(seconds=900)
 
 JARS = BUILD / "activemq"
 SOURCES = pathlib.Path(__file__).parent / "activemq"

@@ -7,10 +7,14 @@ import pathlib
 import subprocess
 import sys
 
+import pytest
+
 import pypi
 from cluster import ROOT
 from kafka_java import BUILD, install_jars
 from streams import connect, rows
+
+pytestmark = pytest.mark.extra(seconds=900)
 
 HOME = BUILD / "analysts_tools"
 # The build of later versions of dbt-core downloads a program from outside the package index. These versions cannot be

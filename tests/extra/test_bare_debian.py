@@ -20,6 +20,8 @@ from cluster import ROOT, wait_until
 from cql import connect, keyspace
 from debian_root import make_debian_root
 
+pytestmark = pytest.mark.extra(seconds=1800, prints=True)
+
 BUILD_MINUTES = 15  # as the README says
 # Mounts as a booted machine has them. The root is a mount of its own, or else `ip netns exec` cannot make it private.
 ENTER = """
@@ -136,9 +138,9 @@ def test_tests_pass(root):
     said = root.run("./asterism", "test", timeout=3600)
     assert "100% tests passed" in said and not (root.path / "usr/bin/chromium").exists(), said[-6000:]
     copy_node_js(root.path / "usr/local")
-    root.run("./asterism", "test", "-R", "ledger.clients", timeout=1800)
+    root.run("./asterism", "test", "-R", "ledger.ethereum", timeout=1800)
     # In a network of their own nothing on this machine disturbs them.
-    said += root.run("./asterism", "test", "--long", timeout=5400, network=False)
+    said += root.run("./asterism", "test", "--long", timeout=9000, network=False)
     print(said)
     assert said.count("100% tests passed") == 2, said[-6000:]
     # ctest shows nothing of tests that pass, and what pytest skipped counts as such.

@@ -12,6 +12,8 @@ import pytest
 
 from cluster import ASTERISM, ROOT
 
+pytestmark = pytest.mark.extra(seconds=450)
+
 BUILD = pathlib.Path(ASTERISM).parent
 ONE_ROUND = f"--build {BUILD} --rounds 1"
 NUMBER = r"\d[\d,.]*"

@@ -16,7 +16,8 @@ FIRST, SEEDS = int(os.environ.get("ASTERISM_SEED", 1)), int(os.environ.get("ASTE
 STEPS = 100
 LOGGER = "0x" + "77" * 20
 LOGGER_CODE = "0x5f355f5fa100"  # logs its argument as the only topic
-pytestmark = pytest.mark.skipif("ASTERISM_ANVIL" not in os.environ, reason="ASTERISM_ANVIL names no anvil to compare with")
+pytestmark = [pytest.mark.extra(seconds=220),
+              pytest.mark.skipif("ASTERISM_ANVIL" not in os.environ, reason="ASTERISM_ANVIL names no anvil to compare with")]
 
 
 class Chain:

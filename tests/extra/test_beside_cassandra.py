@@ -26,8 +26,9 @@ STATEMENTS = 400  # of each seed
 FAULTS_OF_CASSANDRA = ("ProtocolException", "ReadFailure", "ServerError")
 # The type that Cassandra's functions over any type give for a timeuuid.
 LEGACY_TIMEUUID = "'org.apache.cassandra.db.marshal.LegacyTimeUUIDType'"
-pytestmark = pytest.mark.skipif("ASTERISM_CASSANDRA" not in os.environ,
-                                reason="ASTERISM_CASSANDRA names no Cassandra to compare with")
+pytestmark = [pytest.mark.extra(seconds=450),
+              pytest.mark.skipif("ASTERISM_CASSANDRA" not in os.environ,
+                                 reason="ASTERISM_CASSANDRA names no Cassandra to compare with")]
 
 
 class Side:

@@ -18,6 +18,8 @@ from kafka_java import BUILD, JAVA
 sys.path.insert(0, str(ROOT / "tests" / "streams"))
 import test_nexmark as nexmark  # noqa: E402
 
+pytestmark = pytest.mark.extra(seconds=900)
+
 sql = nexmark.sql
 VERSION = "2.3.0"
 HOME = BUILD / f"flink-{VERSION}"

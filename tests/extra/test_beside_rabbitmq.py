@@ -19,8 +19,9 @@ from queues import api, bodies, confirming, connect, next_message, queue_command
 FIRST, SEEDS = int(os.environ.get("ASTERISM_SEED", 1)), int(os.environ.get("ASTERISM_SEEDS", 20))
 OPERATIONS = 600  # of each seed
 AMQP_PORT, HTTP_PORT, ERLANG_PORT, EPMD_PORT = 5673, 5674, 5675, 5676
-pytestmark = pytest.mark.skipif("ASTERISM_RABBITMQ" not in os.environ,
-                                reason="ASTERISM_RABBITMQ names no RabbitMQ to compare with")
+pytestmark = [pytest.mark.extra(seconds=900),
+              pytest.mark.skipif("ASTERISM_RABBITMQ" not in os.environ,
+                                 reason="ASTERISM_RABBITMQ names no RabbitMQ to compare with")]
 
 
 class RabbitMq:

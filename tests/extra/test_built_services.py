@@ -10,6 +10,8 @@ import redis
 import cluster as lib
 from cluster import ROOT, Cluster, answers, command, wait_until
 
+pytestmark = pytest.mark.extra(seconds=1800)
+
 WHOLE = lib.ASTERISM
 
 

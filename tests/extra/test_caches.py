@@ -7,10 +7,14 @@ import re
 import subprocess
 import urllib.request
 
+import pytest
+
 import pypi
 from cluster import OTHER_PORT_OFFSET, answers, wait_until
 from kafka_java import BUILD, install_jars
 from keys import connect, primary, url
+
+pytestmark = pytest.mark.extra(seconds=900)
 
 HOME = BUILD / "caches"
 PROGRAMS = pathlib.Path(__file__).parent / "caches"

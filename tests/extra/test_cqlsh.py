@@ -12,6 +12,8 @@ import pytest
 import pypi
 from cluster import ASTERISM, OTHER_PORT_OFFSET, command
 
+pytestmark = pytest.mark.extra(seconds=30)
+
 TYPES = {"a": "ascii", "b": "bigint", "bl": "blob", "bo": "boolean", "d": "date", "de": "decimal", "dou": "double",
          "f": "float", "i": "inet", "l": "list<int>", "m": "map<text, frozen<list<int>>>", "s": "smallint",
          "se": "set<text>", "te": "text", "ti": "time", "tin": "tinyint", "ts": "timestamp",

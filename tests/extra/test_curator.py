@@ -4,9 +4,13 @@ build folder."""
 import pathlib
 import subprocess
 
+import pytest
+
 from cluster import Cluster
 from kafka_java import BUILD, install_jars
 from zookeeper import hosts, leader
+
+pytestmark = pytest.mark.extra(seconds=900)
 
 JARS = BUILD / "curator"
 SOURCES = pathlib.Path(__file__).parent / "curator"

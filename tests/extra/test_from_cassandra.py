@@ -9,6 +9,8 @@ from cassandra.cluster import Cluster as Driver
 from cassandra_import import check_import
 from cluster import Cluster
 
+pytestmark = pytest.mark.extra(seconds=220)
+
 
 @pytest.mark.skipif("ASTERISM_CASSANDRA" not in os.environ, reason="ASTERISM_CASSANDRA names no Cassandra to compare with")
 def test_a_running_cassandra_is_copied_and_compared(tmp_path):

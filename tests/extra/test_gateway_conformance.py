@@ -14,6 +14,8 @@ import pytest
 
 from cluster import Cluster
 
+pytestmark = pytest.mark.extra(seconds=220, prints=True)
+
 DOMAIN = "example.com"  # only in Host headers: the suite connects to the gateway's address
 # By the suite's specifications: how many of its tests pass.
 PASSING = {

@@ -15,6 +15,8 @@ import pytest
 
 from emergency import wait_until_all_are_up
 
+pytestmark = pytest.mark.extra(seconds=450, prints=True)
+
 PROGRAMS = pathlib.Path(__file__).with_name("iceberg")
 
 

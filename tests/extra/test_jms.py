@@ -4,9 +4,13 @@ the build folder."""
 import pathlib
 import subprocess
 
+import pytest
+
 from cluster import Cluster
 from kafka_java import BUILD, install_jars
 from queues import queue_command
+
+pytestmark = pytest.mark.extra(seconds=900)
 
 JARS = BUILD / "jms"
 SOURCES = pathlib.Path(__file__).parent / "jms"

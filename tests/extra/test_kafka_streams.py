@@ -12,6 +12,8 @@ from kafka_clients import Confluent, bootstrap
 from kafka_java import install_jars, java
 from kafka_records import Writer, has_aborted_records, has_open_transaction, kill_in_a_transaction, records
 
+pytestmark = pytest.mark.extra(seconds=220)
+
 PROGRAMS = pathlib.Path(__file__).parent / "kafka_streams"
 WINDOW_MS = 1000  # as in Orders.java
 

@@ -6,9 +6,13 @@ import pathlib
 import shutil
 import subprocess
 
+import pytest
+
 import pypi
 from cluster import ROOT, Cluster, wait_until
 from kafka_clients import Confluent, bootstrap
+
+pytestmark = pytest.mark.extra(seconds=220)
 
 HOME = pathlib.Path(os.environ.get("ASTERISM_BUILD", ROOT / "build" / "release")) / "kafka-clients"
 PROGRAMS = pathlib.Path(__file__).parent / "kafka"

@@ -14,6 +14,8 @@ from cluster import OTHER_PORT_OFFSET, ROOT, Cluster, wait_until
 sys.path.insert(0, str(ROOT / "tests" / "content"))
 from ipfs import Ipfs, Symlink  # noqa: E402
 
+pytestmark = pytest.mark.extra(seconds=220)
+
 PROFILES = ["unixfs-v0-2015", "unixfs-v1-2025"]
 
 

@@ -12,6 +12,8 @@ from test_kubo_peers import running_kubo
 
 from ipfs import Ipfs
 
+pytestmark = pytest.mark.extra(seconds=220)
+
 # The steps of the tutorial on mutable files. {} is the CID of a file.
 TUTORIAL = ["mkdir /some", "mkdir -p /some/other/stuff", "cp /ipfs/{} /some/success.txt", "ls /some", "ls -l /some",
             "stat /some", "mv /some/success.txt /some/other/", "read /some/other/success.txt", "stat /some/other",

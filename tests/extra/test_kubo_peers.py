@@ -13,6 +13,8 @@ from cluster import ROOT, Cluster, wait_until
 sys.path.insert(0, str(ROOT / "tests" / "content"))
 from transfers import RpcNode, check_copy, check_fetching, check_serving, make_folder, nodes_of  # noqa: E402
 
+pytestmark = pytest.mark.extra(seconds=220)
+
 FILES, LARGE_MB = 1000, 200
 PROVIDER_EVENT = 4
 

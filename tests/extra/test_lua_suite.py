@@ -7,6 +7,8 @@ import pytest
 
 from applications import app, call, deploy
 
+pytestmark = pytest.mark.extra(seconds=80)
+
 # The lines that need a function which the sandbox lacks, and so are left out.
 LEFT_OUT = {
     "strings": {"load": [(198, 198), (200, 200), (219, 220), (380, 380)], "os.setlocale": [(413, 442)]},

@@ -5,8 +5,12 @@ import os
 import pathlib
 import subprocess
 
+import pytest
+
 from cql import connect, keyspace
 from kafka_java import BUILD, install_jars
+
+pytestmark = pytest.mark.extra(seconds=900)
 
 HOME = BUILD / "mappers"
 SPRING = pathlib.Path(__file__).parent / "spring"

@@ -12,6 +12,8 @@ from kafka_clients import Confluent, bootstrap
 from kafka_java import install_jars, java, java_command, write_properties
 from kafka_records import SECONDS, Writer, consumer_of, read_to_end, records
 
+pytestmark = pytest.mark.extra(seconds=450)
+
 KAFKA_PORT, CONTROLLER_PORT, MIRROR_PORT = (port + PORT_OFFSET for port in (9192, 9193, 8083))
 REPLICAS = {"kafka": 1, "asterism": 3}
 PARTITIONS = 3

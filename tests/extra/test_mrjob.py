@@ -4,8 +4,12 @@ into the build folder."""
 import os
 import subprocess
 
+import pytest
+
 import pypi
 from cluster import ASTERISM, ROOT
+
+pytestmark = pytest.mark.extra(seconds=10)
 
 # mrjob imports distutils and pipes, which Python no longer has.
 PACKAGES = "mrjob==0.7.4", "setuptools", "standard-pipes"

@@ -12,6 +12,8 @@ import pytest
 from cluster import Cluster
 from databases import must, sql
 
+pytestmark = pytest.mark.extra(seconds=450, prints=True)
+
 SETTINGS = """from django_multitenant.tests.settings import *
 DATABASES["default"] |= {{"NAME": "shop", "TEST": {{"NAME": "shop"}}, "HOST": "{address}", "PORT": {postgresql}}}
 """

@@ -22,6 +22,8 @@ sys.path.insert(0, str(pathlib.Path(__file__).parent))
 from cluster import PORT_OFFSET, ROOT, wait_until
 from test_cqlsh import installed
 
+pytestmark = pytest.mark.extra(seconds=450)
+
 ROWS = 1_000_000
 
 

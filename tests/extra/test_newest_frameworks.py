@@ -6,9 +6,13 @@ import pathlib
 import subprocess
 import sys
 
+import pytest
+
 import pypi
 from cluster import ROOT
 from kafka_java import BUILD, install_jars
+
+pytestmark = pytest.mark.extra(seconds=900, prints=True)
 
 HOME = BUILD / "frameworks"
 

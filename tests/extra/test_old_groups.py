@@ -12,7 +12,8 @@ from queues import api, bodies, confirming
 from views import Sql
 
 ARCHIVES = [path for path in os.environ.get("ASTERISM_OLD_DATA", "").split(":") if path]
-pytestmark = pytest.mark.skipif(not ARCHIVES, reason="ASTERISM_OLD_DATA names no archives")
+pytestmark = [pytest.mark.extra(seconds=220, prints=True),
+              pytest.mark.skipif(not ARCHIVES, reason="ASTERISM_OLD_DATA names no archives")]
 GROUPS = 128
 
 

@@ -12,7 +12,8 @@ from cluster import Cluster, command, own_status, wait_until
 from cql import CL, SimpleStatement, connect
 
 ARCHIVES = [path for path in os.environ.get("ASTERISM_OLD_DATA", "").split(":") if path]
-pytestmark = pytest.mark.skipif(not ARCHIVES, reason="ASTERISM_OLD_DATA names no archives")
+pytestmark = [pytest.mark.extra(seconds=220, prints=True),
+              pytest.mark.skipif(not ARCHIVES, reason="ASTERISM_OLD_DATA names no archives")]
 
 
 class OldTable:

@@ -9,6 +9,8 @@ import subprocess
 
 import pytest
 
+pytestmark = pytest.mark.extra(seconds=20)
+
 BUILD = pathlib.Path(os.environ.get("ASTERISM_BUILD", "build/release"))
 
 

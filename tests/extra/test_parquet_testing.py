@@ -17,6 +17,8 @@ from cluster import is_alive
 from emergency import upload
 from views import Sql
 
+pytestmark = pytest.mark.extra(seconds=450, prints=True)
+
 READER = pathlib.Path(__file__).with_name("parquet_rows.py")
 # The files that DuckDB cannot read, each with words of its error.
 FAILING = {"byte_stream_split_extended.gzip": "BYTE_STREAM_SPLIT encoding is only supported for",

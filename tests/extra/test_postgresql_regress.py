@@ -19,6 +19,8 @@ from cluster import Cluster
 from databases import REPLICA, settled, sql
 from postgresql import PROGRAMS
 
+pytestmark = pytest.mark.extra(seconds=600, prints=True)
+
 PG_REGRESS = PROGRAMS.parent / "lib/pgxs/src/test/regress/pg_regress"
 PASSWORD = "lovelace-1815"
 # The tests that fail on the port and on the socket alike.

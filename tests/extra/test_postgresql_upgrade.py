@@ -5,9 +5,14 @@ import os
 import re
 import subprocess
 
+import pytest
+
 from cluster import Cluster, command
 from databases import REPLICA, Load, must, settled, sql, tool
 from postgresql import PROGRAMS
+
+pytestmark = [pytest.mark.extra(seconds=900),
+              pytest.mark.skipif("ASTERISM_NEWER_POSTGRESQL" not in os.environ, reason="ASTERISM_NEWER_POSTGRESQL is not set")]
 
 
 def test_a_database_moves_to_a_newer_major_version_under_load(tmp_path):

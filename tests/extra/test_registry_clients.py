@@ -18,6 +18,8 @@ from cluster import ROOT
 from schemas import call, register, registry_url
 from views import Sql, produce
 
+pytestmark = pytest.mark.extra(seconds=220)
+
 HOME = pathlib.Path(os.environ.get("ASTERISM_BUILD", ROOT / "build" / "release")) / "registry_clients"
 PROGRAMS = pathlib.Path(__file__).parent / "registry"
 

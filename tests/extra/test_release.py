@@ -13,6 +13,8 @@ from cluster import ROOT, wait_until
 from debian_root import make_debian_root
 from typed_pages import check, standard_ports, steps_of_blocks, succeeds
 
+pytestmark = pytest.mark.extra(seconds=220)
+
 # Each command has its own mounts, which end with its last process.
 ENTER = """
 root=$1 user=$2 folder=$3; shift 3

@@ -12,6 +12,8 @@ from cluster import OTHER_PORT_OFFSET, Cluster
 from hdfs_clients import Client
 from s3 import Endpoint, access_key, content, fs, guarded_cluster
 
+pytestmark = pytest.mark.extra(seconds=450)
+
 
 @pytest.fixture(autouse=True)
 def program():

@@ -17,6 +17,8 @@ from cluster import wait_until
 from hdfs_clients import Client, java
 from s3 import MIB, content, guarded_cluster, keys
 
+pytestmark = pytest.mark.extra(seconds=450)
+
 PROGRAMS = pathlib.Path(__file__).with_name("s3_programs.py")
 
 

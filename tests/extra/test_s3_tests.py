@@ -13,6 +13,8 @@ import pytest
 
 from s3 import access_key, guarded_cluster
 
+pytestmark = pytest.mark.extra(seconds=450, prints=True)
+
 # The core is what is left of test_s3.py without these.
 OTHER_MARKS = "fails_on_aws|encryption|sse_s3|bucket_encryption|bucket_logging|lifecycle.*|bucket_policy|object_ownership|" \
               "cloud_.*|iam_.*"

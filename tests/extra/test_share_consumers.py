@@ -15,6 +15,8 @@ from cluster import Cluster, command, wait_until
 from kafka_clients import Confluent, bootstrap
 from kafka_java import BUILD, install_jars, java_command
 
+pytestmark = pytest.mark.extra(seconds=380)
+
 HOME = BUILD / "share_consumers"
 PROGRAMS = pathlib.Path(__file__).parent / "share_consumers"
 PARTITIONS, LIMIT = 3, 8

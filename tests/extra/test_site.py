@@ -10,6 +10,8 @@ import pytest
 
 from cluster import ROOT
 
+pytestmark = pytest.mark.extra(seconds=10)
+
 
 class Page(html.parser.HTMLParser):
     def __init__(self, path):

@@ -8,10 +8,14 @@ import signal
 import subprocess
 import sys
 
+import pytest
+
 from cluster import Cluster, wait_until
 from kafka_clients import Confluent, bootstrap
 from kafka_java import BUILD, install_jars
 from kafka_records import Writer, records
+
+pytestmark = pytest.mark.extra(seconds=450)
 
 PROGRAMS = pathlib.Path(__file__).parent / "spark_streaming"
 SPARK, CONNECTOR = BUILD / "spark", BUILD / "spark-kafka-jars"

@@ -14,6 +14,8 @@ import pytest
 from cluster import Cluster
 from views import Sql
 
+pytestmark = pytest.mark.extra(seconds=900, prints=True)
+
 FILES = ["select", "aggregates", "groupby", "expr"]
 VIEWS_PER_BATCH = 300
 FAILURES_SHOWN = 20

@@ -16,6 +16,8 @@ import keys
 from cluster import ASTERISM, PORT_OFFSET, Cluster, command, own_status, wait_until
 from probes import probe
 
+pytestmark = pytest.mark.long(seconds=60)
+
 
 def readdress(settings, addresses):
     """Replaces all addresses at once, so that they can be swapped."""

@@ -16,6 +16,9 @@ from cluster import ASTERISM, ROOT, Cluster, command, nodes_agree, wait_until
 from cql import Writers, connect, keyspace
 from emergency import begun
 
+# Its clients must keep one node busy for a third of a core, or their load does not count as one.
+pytestmark = pytest.mark.long(seconds=30, alone=True)
+
 BY_ITSELF = os.environ.get("ASTERISM_BALANCER") == "1"
 BLOB = 100_000
 

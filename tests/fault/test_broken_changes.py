@@ -14,6 +14,8 @@ from emergency import (RECORDS, ROWS, Topic, begun, counts, fill, must, note_pro
                        status, wait_for_ok)
 from load import Load
 
+pytestmark = pytest.mark.long(seconds=150)
+
 BATCH_BYTES = 900_000
 
 
@@ -102,7 +104,7 @@ def test_the_only_replica_dies_while_it_is_copied(cluster):
             assert numbers == [*range(kept), 40]
 
 
-@pytest.mark.parametrize("way_out", [pytest.param("add", marks=pytest.mark.long), "cancel"])
+@pytest.mark.parametrize("way_out", ["add", "cancel"])
 def test_a_joining_node_is_killed_while_it_gets_snapshots(cluster, way_out):
     topics = [Topic(cluster, f"of{replicas}", "segment.bytes=300000", partitions=16, replicas=replicas)
               for replicas in (1, 2)]
@@ -138,7 +140,7 @@ def test_a_joining_node_is_killed_while_it_gets_snapshots(cluster, way_out):
             assert sorted(map(int, lines)) == sorted([8, 9, 10] * 16)
 
 
-@pytest.mark.parametrize("action", ["replace", pytest.param("remove", marks=pytest.mark.long)])
+@pytest.mark.parametrize("action", ["replace", "remove"])
 def test_two_machines_of_five_are_gone(tmp_path, action):
     with Cluster(tmp_path / "data", nodes=5) as cluster:
         fill(cluster)

@@ -13,6 +13,8 @@ import keys
 from applications import deploy, post
 from cluster import OTHER_PORT_OFFSET, Cluster, answers, command, own_status, wait_until
 
+pytestmark = pytest.mark.long(seconds=50)
+
 YEAR_S, WEEK_S = 365 * 86400, 7 * 86400
 ALARMS = """local o = {}
 function o:set(name, ms) timer.set(name, ms) return true end

@@ -17,6 +17,8 @@ from cluster import Cluster, command, wait_until
 from cql import CL, SimpleStatement, connect, keyspace
 from history import judge
 
+pytestmark = pytest.mark.long(seconds=20, lock="bridge")
+
 REQUESTS_PER_KEY, INCREMENTS_PER_COUNTER = 200, 31
 
 

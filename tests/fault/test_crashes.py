@@ -3,8 +3,12 @@ durable_writes and without: what the operating system has outlives the processes
 
 import time
 
+import pytest
+
 from cluster import Cluster
 from cql import Writers, connect, keyspace
+
+pytestmark = pytest.mark.quick(seconds=20)
 
 CRASHES = 4
 KEYSPACES = ("synced", True), ("relaxed", False)

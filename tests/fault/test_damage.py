@@ -8,6 +8,8 @@ import pytest
 from cluster import Cluster, wait_until
 from cql import CL, connect, execute_concurrent_with_args, keyspace
 
+pytestmark = pytest.mark.long(seconds=50)
+
 ROWS = 20_000
 
 

@@ -4,12 +4,15 @@ import contextlib
 import json
 
 import confluent_kafka
+import pytest
 
 import applications
 import ethereum
 import shop
 from cluster import Cluster, nodes_agree, wait_until
 from kafka_clients import bootstrap
+
+pytestmark = pytest.mark.long(seconds=30)
 
 
 def add_node(cluster, datacenter):

@@ -18,6 +18,8 @@ from cql import Raw, Writers, connect, keyspace
 from emergency import CONTENT, FILES, RECORDS, ROWS, begun, counts, file_url, fill, must, produce, replace, run, upload
 from load import PARTITIONS, Load
 
+pytestmark = pytest.mark.long(seconds=140)
+
 
 def get(node, path):
     return requests.get(f"http://{node['address']}:{node['http']}{path}", timeout=30)

@@ -9,6 +9,8 @@ import requests
 import keys
 from cluster import OTHER_PORT_OFFSET, Cluster, command, own_status, wait_until
 
+pytestmark = pytest.mark.long(seconds=20)
+
 
 def fault(cluster, *arguments):
     done = command("fault", *arguments, "--json", "--data", cluster.data)

@@ -18,6 +18,8 @@ from emergency import CONTENT, Topic, brokers, file_url, must, run, send, upload
 from kafka_clients import bootstrap
 from load import Load
 
+pytestmark = pytest.mark.long(seconds=160)
+
 
 def fill(path):
     with open(path, "wb", buffering=0) as ballast:
@@ -190,7 +192,7 @@ def test_others_lead_for_a_node_whose_disk_is_full(small_disk):
         wait_for_ok(cluster)
 
 
-@pytest.mark.parametrize("way_out", ["delete", pytest.param("retention", marks=pytest.mark.long)])
+@pytest.mark.parametrize("way_out", ["delete", "retention"])
 def test_a_topic_fills_the_disk_of_a_single_node(small_disk, way_out):
     with Cluster(small_disk, nodes=1) as cluster, Load(cluster, replicas=1):
         other = Topic(cluster, "other", replicas=1)
@@ -214,7 +216,6 @@ def test_a_topic_fills_the_disk_of_a_single_node(small_disk, way_out):
         other.check()
 
 
-@pytest.mark.long
 def test_files_fill_the_disk_of_a_single_node(small_disk):
     def put(k):
         return requests.put(file_url(cluster, "127.0.0.1", f"/brim/{k}", "CREATE&data=true"), CONTENT * 40, timeout=60)

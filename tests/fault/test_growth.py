@@ -8,6 +8,8 @@ from acknowledged import Writers
 from cluster import Cluster, wait_until
 from emergency import must, status
 
+pytestmark = pytest.mark.long(seconds=20)
+
 
 def warnings(cluster):
     return [f"{warning['service']}: {warning['what']}" for warning in status(cluster)["warnings"]]
@@ -51,7 +53,7 @@ def test_status_says_what_a_loss_would_cost_and_what_mends_it(tmp_path):
         assert replicas(cluster) == {"chosen": 3, "unchosen": 3}
 
 
-@pytest.mark.parametrize("victim", [0, pytest.param(1, marks=pytest.mark.long), pytest.param(2, marks=pytest.mark.long)])
+@pytest.mark.parametrize("victim", [0, 1, 2])
 def test_without_a_warning_any_machine_may_die(tmp_path, victim):
     with Cluster(tmp_path / "data", nodes=1) as cluster:
         first = cluster.nodes[0]

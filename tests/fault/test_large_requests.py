@@ -17,7 +17,7 @@ from stalls import measured
 MEMORY_MIB = 256
 
 
-@pytest.mark.long
+@pytest.mark.long(seconds=60, alone=True, prints=True)
 @pytest.mark.parametrize("maker", MAKERS, ids=lambda maker: maker.__name__)
 def test_twenty_clients_stay_within_the_budget(tmp_path, maker):
     with Cluster(tmp_path / "data", memory=MEMORY_MIB) as cluster:

@@ -10,6 +10,8 @@ from cluster import Cluster, nodes_agree, wait_until
 from cql import connect, keyspace
 from emergency import damage_log, errors, run, status, wait_for_ok
 
+pytestmark = pytest.mark.long(seconds=30)
+
 
 def fill_tables(cluster):
     driver = connect(cluster)

@@ -12,8 +12,10 @@ from emergency import (RECORDS, ROWS, Topic, begun, brokers, counts, damage_log,
                        wait_until_all_are_up)
 from load import Load
 
+pytestmark = pytest.mark.long(seconds=150)
 
-@pytest.mark.parametrize("destroy", [new_disk, pytest.param(empty_log, marks=pytest.mark.long)])
+
+@pytest.mark.parametrize("destroy", [new_disk, empty_log])
 def test_a_node_that_forgot_makes_no_majority_with_one_that_is_behind(tmp_path, destroy):
     with Cluster(tmp_path / "data") as cluster, contextlib.ExitStack() as starts:
         Topic(cluster, "probe")
@@ -140,7 +142,7 @@ def test_of_two_replicas_the_intact_one_leads_after_both_restart(tmp_path, nodes
         wait_for_ok(cluster)
 
 
-@pytest.mark.parametrize("command", ["up", pytest.param("node start", marks=pytest.mark.long)])
+@pytest.mark.parametrize("command", ["up", "node start"])
 def test_with_two_logs_of_three_damaged_only_the_operator_lets_groups_go_on(tmp_path, command):
     """Neither command gets ready before that."""
     starting = []

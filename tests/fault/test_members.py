@@ -8,10 +8,14 @@ import time
 import urllib.error
 import urllib.request
 
+import pytest
+
 from answered import status
 from chaos import wait_for_equal_replicas
 from cluster import ASTERISM, Cluster, command, wait_until
 from cql import Writers, connect, keyspace
+
+pytestmark = pytest.mark.long(seconds=40)
 
 ROWS_AT_LEAST = 1500
 

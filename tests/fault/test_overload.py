@@ -6,9 +6,14 @@ import os
 import resource
 import time
 
+import pytest
+
 from cluster import Cluster, is_alive, resident_mb
 from cql import Raw, connect, keyspace
 from flood import Flood, percentile
+
+# It compares latencies of some milliseconds.
+pytestmark = pytest.mark.long(seconds=70, alone=True)
 
 MEMORY_MB = 256
 SECONDS = 60

@@ -3,9 +3,13 @@
 import json
 import signal
 
+import pytest
+
 import databases
 from cluster import Cluster, command, find_paths, is_alive, own_status, wait_until
 from probes import probe
+
+pytestmark = pytest.mark.long(seconds=30)
 
 
 def ask(cluster, i, path):

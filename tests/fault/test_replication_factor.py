@@ -9,6 +9,8 @@ import pytest
 import cql
 from cluster import Cluster, command, wait_until
 
+pytestmark = pytest.mark.long(seconds=20)
+
 ROWS = 600
 LEVELS = cql.CL
 

@@ -7,10 +7,13 @@ import socket
 import time
 
 from answered import states, status
+import pytest
 from cassandra import ConsistencyLevel
 from cassandra.cluster import Cluster as DriverCluster
 from cluster import Cluster, answers, command, wait_until
 from cql import Raw, Writers, connect, keyspace
+
+pytestmark = pytest.mark.long(seconds=40)
 
 
 def node(cluster, verb, name, *more):

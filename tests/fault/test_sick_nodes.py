@@ -16,6 +16,9 @@ from cluster import ASTERISM, Cluster, command, own_status, wait_until
 from emergency import must, run, states, status, wait_for_ok
 from namespaces import NETWORK, NamespaceCluster, ip, why_not
 
+# It times a takeover, and takes the addresses of the bridge.
+pytestmark = pytest.mark.long(seconds=80, alone=True, prints=True)
+
 # Twice the promised time, since the clients of all services share two cores with the nodes.
 WRITES_AGAIN_S = 20
 

@@ -11,6 +11,8 @@ import queues
 from cluster import command
 from namespaces import NamespaceCluster, ip, why_not
 
+pytestmark = pytest.mark.long(seconds=20, lock="bridge")
+
 BYTES = 8_000_000
 
 

@@ -19,6 +19,8 @@ from keys import connect, connect_to_slots
 from queues import api, bodies, confirming
 from views import Sql
 
+pytestmark = pytest.mark.long(seconds=110)
+
 SERVICES = "keys,queues,streams"
 LISTS, QUEUES = 200, 100
 
@@ -106,7 +108,6 @@ def test_views_of_a_large_cluster_take_further_flows_and_a_backup_fits_a_small_o
             wait_until(lambda: sums(sql) == [[(n + 1100,)] for n in views], 60, "the new records")
 
 
-@pytest.mark.long
 def test_steady_transactions_and_dead_letters_let_the_queues_split(tmp_path):
     def publish(client):
         """Each transaction spans several groups, and each of its messages becomes a dead letter at once."""
@@ -222,7 +223,7 @@ class Load:
             assert [number for number in first_deliveries if number in confirmed] == confirmed
 
 
-@pytest.mark.long
+@pytest.mark.long(seconds=300, alone=True)
 def test_three_nodes_grow_to_24_under_load_and_kills(tmp_path):
     def add_node():
         added = command("node", "add", "--json", "--data", cluster.data, timeout=600)

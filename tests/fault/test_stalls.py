@@ -20,6 +20,9 @@ import streams
 from cluster import command, peak_resident_mb, wait_until
 from stalls import measured
 
+# It fails on an election, which the load of other suites could cause.
+pytestmark = pytest.mark.long(seconds=70, alone=True, prints=True)
+
 FILLED_AT_ONCE = 50_000
 
 

@@ -8,6 +8,7 @@ import pathlib
 import sys
 
 import libtorrent
+import pytest
 import requests
 
 import applications
@@ -18,6 +19,8 @@ from stalls import CROWD, alone_and_in_a_crowd, measure
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "content"))
 from ipfs import Ipfs
+
+pytestmark = pytest.mark.long(seconds=50, alone=True, prints=True)
 
 
 def webhdfs(cluster, method, path, operation, body=None, **query):

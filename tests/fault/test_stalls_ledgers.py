@@ -2,9 +2,12 @@
 
 import json
 
+import pytest
 import requests
 
 from stalls import CROWD, alone_and_in_a_crowd, measure
+
+pytestmark = pytest.mark.long(seconds=30, alone=True, prints=True)
 
 CONTRACT = "0x" + "11" * 20
 EXTENDED_KEY = ("tpubD6NzVbkrYhZ4XgiXtGrdW5XDAPFCL9h7we1vwNCpn8tGbBcgfVYjXyhWo4E1xkh56hjod1RhGjxbaTLV3X4FyWuejifB9jus"

@@ -10,6 +10,8 @@ from cluster import wait_until
 from kafka_clients import text
 from stalls import CROWD, alone_and_in_a_crowd, measure
 
+pytestmark = pytest.mark.long(seconds=40, alone=True, prints=True)
+
 PRODUCE, FETCH, LIST_OFFSETS, METADATA, OFFSET_COMMIT, OFFSET_FETCH, FIND_COORDINATOR = 0, 1, 2, 3, 8, 9, 10
 DESCRIBE_GROUPS, CREATE_TOPICS, DELETE_TOPICS, DESCRIBE_CONFIGS, DELETE_GROUPS = 15, 19, 20, 32, 42
 GZIP = 1

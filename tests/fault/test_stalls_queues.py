@@ -4,12 +4,15 @@ import itertools
 import json
 
 import pika
+import pytest
 import requests
 
 import aws
 import queues
 from cluster import wait_until
 from stalls import CROWD, alone_and_in_a_crowd, measure
+
+pytestmark = pytest.mark.long(seconds=50, alone=True, prints=True)
 
 
 def test_purging_and_deleting_long_queues(watched):

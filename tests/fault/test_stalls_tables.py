@@ -8,6 +8,8 @@ import pytest
 from cql import CL, Raw
 from stalls import alone_and_in_a_crowd, measure
 
+pytestmark = pytest.mark.long(seconds=60, alone=True, prints=True)
+
 ERROR, RESULT, PREPARE, EXECUTE, BATCH = 0, 8, 9, 10, 13
 OVERLOADED, WRITE_TIMEOUT = 0x1001, 0x1100
 TERMS = 1_000_000

@@ -4,8 +4,12 @@ import contextlib
 import itertools
 import struct
 
+import pytest
+
 from stalls import CROWD, alone_and_in_a_crowd, measure
 from zookeeper import RawSession, jute
+
+pytestmark = pytest.mark.long(seconds=30, alone=True, prints=True)
 
 CREATE, GET_CHILDREN, MULTI, CLOSE, SET_WATCHES, COUNT_CHILDREN = 1, 8, 14, -11, 101, 104
 PERSISTENT, EPHEMERAL = 0, 1

@@ -18,6 +18,8 @@ import shop
 import zookeeper
 from cluster import Cluster, command, own_status, wait_until
 
+pytestmark = pytest.mark.long(seconds=310, prints=True)
+
 
 class ZooKeeper(acknowledged.ZooKeeper):
     """A client waits for good unless it knows a node of each side."""

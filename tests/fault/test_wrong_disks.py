@@ -12,6 +12,8 @@ from emergency import (RECORDS, ROWS, Topic, begun, counts, cut_log, errors, fil
                        note_process, run, states, upload, wait_for_ok, wait_until_all_are_up)
 from load import Load
 
+pytestmark = pytest.mark.long(seconds=40)
+
 
 def swap(one, other):
     one.rename(one.with_name("between"))

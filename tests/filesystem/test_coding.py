@@ -5,10 +5,14 @@ import json
 import os
 import re
 
+import pytest
+
 import shop
 from cluster import Cluster, await_check, command, wait_until
 from hdfs_clients import hdfs_cli
 from s3 import MIB, Endpoint, content, fs
+
+pytestmark = pytest.mark.long(seconds=140)
 
 SIZES = [70_001, 300_000, MIB, 3 * MIB + 1]
 

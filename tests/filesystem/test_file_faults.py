@@ -4,7 +4,11 @@ import os
 import subprocess
 import time
 
+import pytest
+
 from hdfs_clients import rclone
+
+pytestmark = [pytest.mark.quick(seconds=10), pytest.mark.needs("files")]
 
 SMALL, LARGE, LARGE_BYTES = 1000, 3, 70 << 20
 UP_S, DOWN_S = 2, 1.5

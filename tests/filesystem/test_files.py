@@ -7,6 +7,8 @@ import pytest
 
 from hdfs_clients import hdfs_cli, rclone
 
+pytestmark = [pytest.mark.quick(seconds=20), pytest.mark.needs("files")]
+
 SIZES = {"empty": 0, "small": 6, "largest small": 64 << 10, "piece": (64 << 10) + 1, "pieces": (64 << 20) + 4097}
 
 

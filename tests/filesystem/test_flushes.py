@@ -8,6 +8,8 @@ import requests
 from cluster import OTHER_PORT_OFFSET, SMALL_DISK_MB, Cluster, nodes_agree, wait_until
 from hdfs_connection import HdfsConnection, LogWriter, message
 
+pytestmark = [pytest.mark.quick(seconds=10), pytest.mark.needs("files")]
+
 PACKETS = 100
 
 

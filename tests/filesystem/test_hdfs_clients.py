@@ -10,6 +10,8 @@ import pytest
 from cluster import ROOT
 from hdfs_clients import hadoop, hdfs_cli, rclone
 
+pytestmark = pytest.mark.extra(seconds=150)
+
 BUILD = pathlib.Path(os.environ.get("ASTERISM_BUILD", ROOT / "build" / "release"))
 TARGET = "filesystem_hdfs_in_memory"
 LARGE_BYTES = 3_000_001  # three blocks, the last of which ends within a chunk

@@ -10,6 +10,8 @@ import pytest
 from cluster import command, wait_until
 from hdfs_clients import hdfs_cli, java
 
+pytestmark = pytest.mark.extra(seconds=220)
+
 
 def is_drained(node):
     """Whether the node has read all that was sent to its port for blocks."""

@@ -437,6 +437,7 @@ def test_a_folder_with_files_is_mounted_with_a_warning(cluster: Cluster, tmp_pat
     assert "is not empty" in capfd.readouterr().err
 
 
+@pytest.mark.extra(seconds=900, prints=True)
 def test_pjdfstest(mounted: pathlib.Path) -> None:
     suite = os.environ.get("ASTERISM_PJDFSTEST")
     if not suite:

@@ -3,7 +3,11 @@
 import os
 import shutil
 
+import pytest
+
 from cluster import Cluster, command, own_status, wait_until
+
+pytestmark = [pytest.mark.quick(seconds=20), pytest.mark.needs("files")]
 
 CONTENT = os.urandom(1 << 20)
 

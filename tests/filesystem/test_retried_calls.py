@@ -5,6 +5,8 @@ import requests
 
 from hdfs_connection import HdfsConnection, LogWriter, fields_of, message
 
+pytestmark = [pytest.mark.quick(seconds=10), pytest.mark.needs("files")]
+
 CLIENT = "DFSClient_NONMAPREDUCE_1_1"
 
 

@@ -17,6 +17,8 @@ from cluster import OTHER_PORT_OFFSET, Cluster, command, metric_sum, wait_until
 from hdfs_clients import hdfs_cli
 from s3 import MIB, Endpoint, content, fs, keys
 
+pytestmark = [pytest.mark.quick(seconds=10), pytest.mark.needs("files")]
+
 long = pytest.mark.long
 also_flat = pytest.mark.parametrize("bucket", ["directory", pytest.param("flat", marks=long)], indirect=True)
 

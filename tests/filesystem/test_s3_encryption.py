@@ -12,6 +12,8 @@ from cluster import OTHER_PORT_OFFSET, Cluster, await_check, command, find_paths
 from hdfs_clients import hdfs_cli
 from s3 import MIB, Endpoint, content, fs, set_secret
 
+pytestmark = pytest.mark.long(seconds=30)
+
 SSE = {"ServerSideEncryption": "AES256"}
 DEFAULT = {"Rules": [{"ApplyServerSideEncryptionByDefault": {"SSEAlgorithm": "AES256"}}]}
 

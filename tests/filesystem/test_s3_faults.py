@@ -15,6 +15,8 @@ import requests
 from cluster import OTHER_PORT_OFFSET, Cluster, command, wait_until
 from s3 import MIB, Endpoint, fs
 
+pytestmark = pytest.mark.long(seconds=120)
+
 WRITERS, KILLS, WINS_BETWEEN_KILLS = 4, 6, 10
 
 

@@ -22,6 +22,8 @@ from hdfs_clients import hdfs_cli
 from s3 import MIB, Endpoint, content, fs, keys, versions
 from test_mount import Mount
 
+pytestmark = pytest.mark.long(seconds=50)
+
 ENABLED, SUSPENDED = ({"VersioningConfiguration": {"Status": status}} for status in ("Enabled", "Suspended"))
 
 

@@ -14,6 +14,8 @@ from cluster import OTHER_PORT_OFFSET, Cluster, command, wait_until
 from hdfs_clients import Client, hadoop, hdfs_cli, java, spark_jars
 from test_webhdfs import curl, url
 
+pytestmark = pytest.mark.extra(seconds=220)
+
 HISTORY_PORT = 18080
 
 # Writes a table in parts at the first address, and sums it up at the second.

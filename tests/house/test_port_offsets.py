@@ -4,7 +4,11 @@ import collections
 import pathlib
 import re
 
+import pytest
+
 from cluster import OTHER_PORT_OFFSET, PORT_OFFSET, PORT_OFFSETS
+
+pytestmark = [pytest.mark.quick(seconds=10), pytest.mark.needs("all")]
 
 # Ports that tests choose themselves, and to which they add their offset.
 OF_TESTS = {5000, 6378, 6890, 6891, 6899, 7100, 9043, 9093, 9192, 9193, 16613, 18303, 18332, 18333}

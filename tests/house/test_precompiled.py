@@ -3,6 +3,10 @@ import os
 import pathlib
 import subprocess
 
+import pytest
+
+pytestmark = [pytest.mark.quick(seconds=10), pytest.mark.needs("all")]
+
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 PROJECT = """
 cmake_minimum_required(VERSION 3.25...4.4)

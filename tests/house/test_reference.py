@@ -5,7 +5,11 @@ import shutil
 import subprocess
 import urllib.request
 
+import pytest
+
 from cluster import ASTERISM, ROOT
+
+pytestmark = [pytest.mark.quick(seconds=10), pytest.mark.needs("all")]
 
 REFERENCE = ROOT / "docs/reference"
 

@@ -8,6 +8,8 @@ import pytest
 import rules
 import symbols
 
+pytestmark = [pytest.mark.quick(seconds=20), pytest.mark.needs("all")]
+
 
 def nothing(wrong):
     assert not wrong, "\n" + "\n".join(wrong)

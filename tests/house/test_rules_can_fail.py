@@ -7,6 +7,8 @@ import pytest
 import rules
 import symbols
 
+pytestmark = [pytest.mark.quick(seconds=40), pytest.mark.needs("all")]
+
 
 @pytest.fixture
 def plant(tmp_path):

@@ -1,11 +1,12 @@
 """A test that is skipped fails the run, unless its reason is allowed (tests/conftest.py)."""
 
 import pathlib
-import shutil
 import subprocess
 import sys
 
 import pytest
+
+pytestmark = [pytest.mark.quick(seconds=10), pytest.mark.needs("all")]
 
 
 @pytest.mark.parametrize("source, passes", [
@@ -14,7 +15,7 @@ import pytest
     ("@pytest.mark.skipif(True, reason='needs npm')\ndef test(): pass", False),
     ("pytest.importorskip('no_such_module')", False)])
 def test_a_skip(tmp_path, source, passes):
-    shutil.copy(pathlib.Path(__file__).parents[1] / "conftest.py", tmp_path)
+    (tmp_path / "conftest.py").symlink_to(pathlib.Path(__file__).parents[1] / "conftest.py")
     (tmp_path / "test_planted.py").write_text(f"import pytest\n{source}\n")
     run = subprocess.run([sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider"], cwd=tmp_path,
                          capture_output=True, text=True)

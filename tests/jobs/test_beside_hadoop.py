@@ -9,6 +9,8 @@ import pytest
 
 from streaming_cases import CASES, INPUTS, write_scripts
 
+pytestmark = pytest.mark.extra(seconds=220)
+
 STREAMING = shlex.split(os.environ.get("ASTERISM_HADOOP_STREAMING", ""))
 
 

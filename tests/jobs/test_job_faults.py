@@ -13,6 +13,8 @@ import pytest
 from cluster import ASTERISM, PORT_OFFSET, Cluster, command, wait_until
 from jobs import Jobs
 
+pytestmark = [pytest.mark.quick(seconds=30), pytest.mark.needs("jobs")]
+
 MAPPER = "sh -c 'sleep 0.5; tr \" \" \"\\n\"'"
 REDUCER = "sh -c 'sleep 3; uniq -c'"
 

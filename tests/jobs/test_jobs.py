@@ -15,6 +15,8 @@ from cluster import ASTERISM, ROOT, command, wait_until
 from jobs import Jobs
 from streaming_cases import CASES, INPUTS, write_scripts
 
+pytestmark = [pytest.mark.quick(seconds=10), pytest.mark.needs("jobs")]
+
 
 @pytest.fixture(scope="module")
 def jobs(cluster, tmp_path_factory):

@@ -13,6 +13,8 @@ from jobs import Jobs
 from kafka_clients import ask, text
 from views import produce
 
+pytestmark = pytest.mark.long(seconds=60)
+
 DELETE_RECORDS = 21  # an API of Kafka
 KEYSPACE = "CREATE KEYSPACE k WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 3};"
 

@@ -15,6 +15,8 @@ from redis.cluster import RedisCluster
 from cluster import ASTERISM, OTHER_PORT_OFFSET, Cluster, wait_until
 from keys import REAL_PORT, real_redis, redis_cli
 
+pytestmark = pytest.mark.long(seconds=50)
+
 PASSWORD = "p@ss/word"
 SOURCE_URL = f"redis://:p%40ss%2Fword@127.0.0.1:{REAL_PORT}"
 

@@ -18,7 +18,7 @@ from test_keys_command import SOURCE_URL, content, fill_with_every_encoding, key
 LIBRARY = "#!lua name={0}\nredis.register_function('{0}', function() return {1} end)"
 DATABASES = 0, 3
 
-pytestmark = pytest.mark.usefixtures("source")
+pytestmark = [pytest.mark.long(seconds=60), pytest.mark.usefixtures("source")]
 
 
 class Following:

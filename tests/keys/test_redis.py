@@ -12,6 +12,8 @@ from applications import call, deploy
 from cluster import OTHER_PORT_OFFSET, Cluster, command, wait_until
 from keys import connect, connect_to_slots, exchange, redis_cli, wait_for_blocked
 
+pytestmark = [pytest.mark.quick(seconds=20), pytest.mark.needs("keys")]
+
 
 def next_message(subscriber):
     return wait_until(lambda: subscriber.get_message(timeout=1), 30, "a message")

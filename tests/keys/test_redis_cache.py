@@ -16,6 +16,8 @@ import requests
 from cluster import OTHER_PORT_OFFSET, SENTINEL_PORT, Cluster, command, wait_until
 from keys import REAL_PORT, connect, connect_to_slots, primary, real_redis, wait_for_blocked
 
+pytestmark = pytest.mark.long(seconds=30)
+
 
 @pytest.fixture
 def client(cluster):

@@ -10,6 +10,8 @@ import pytest
 from cluster import Cluster, command
 from keys import connect
 
+pytestmark = pytest.mark.long(seconds=30)
+
 MIB = 1 << 20
 MAXMEMORY = 64 * MIB
 WRITERS = 2

@@ -19,6 +19,8 @@ from cql import connect as connect_to_tables
 from history import judge
 from keys import connect, connect_to_slots, primary
 
+pytestmark = pytest.mark.long(seconds=190)
+
 REQUESTS_PER_KEY, INCREMENTS_PER_COUNTER = 200, 31
 ACCOUNTS = [f"{{bank}}{number}" for number in range(4)]
 SWAP = """local seen = redis.call('get', KEYS[1]) or 'None'
@@ -177,6 +179,7 @@ def test_a_node_that_is_cut_off_refuses_writes_and_serves_stale_reads_and_tables
         tables.cluster.shutdown()
 
 
+@pytest.mark.long(seconds=20, alone=True)  # a shard is hot by its share of a processor
 def test_the_cluster_moves_other_shards_away_from_a_hot_one_while_a_node_joins(tmp_path):
     def write(seed):
         choose, client = random.Random(seed), connect_to_slots(cluster, cluster_error_retry_attempts=10)
@@ -242,7 +245,7 @@ def microseconds_each(client, commands):
     return round((time.monotonic() - began) * 1e6 / len(commands))
 
 
-@pytest.mark.long
+@pytest.mark.long(seconds=40, alone=True, prints=True)
 def test_a_million_members_cost_a_logarithm(tmp_path):
     def costs(size):
         client.flushall()
@@ -267,7 +270,6 @@ def test_a_million_members_cost_a_logarithm(tmp_path):
         assert all(large[name] < 10 * small[name] + 1000 * (name == "DEL") for name in small) and peak <= 256
 
 
-@pytest.mark.long
 def test_ten_times_the_memory(tmp_path):
     count = 10 * 256 * 1024
     with Cluster(tmp_path / "data", nodes=1) as cluster:

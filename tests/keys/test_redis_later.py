@@ -10,6 +10,8 @@ import redis
 from cluster import ASTERISM, OTHER_PORT_OFFSET, Cluster, wait_until
 from keys import REAL_PORT, connect, connect_to_slots, primary, real_redis
 
+pytestmark = pytest.mark.long(seconds=20)
+
 FAR_MS = 4_000_000_000_000
 
 

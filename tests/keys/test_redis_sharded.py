@@ -10,6 +10,8 @@ import redis
 from cluster import OTHER_PORT_OFFSET, Cluster, command, wait_until
 from keys import connect, connect_to_slots, redis_cli, wait_for_blocked
 
+pytestmark = pytest.mark.long(seconds=30)
+
 NAMES = [f"key:{number}" for number in range(200)]
 
 

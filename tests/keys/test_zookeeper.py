@@ -17,6 +17,8 @@ from kazoo.retry import KazooRetry
 from cluster import OTHER_PORT_OFFSET, Cluster, command, wait_until
 from zookeeper import RawSession, endpoint, jute, kazoo, leader, word
 
+pytestmark = [pytest.mark.quick(seconds=20), pytest.mark.needs("keys")]
+
 CREATE, GET_DATA, SET_DATA, PING = 1, 4, 5, 11
 CHECK_WATCHES, REMOVE_WATCHES, CREATE_CONTAINER, CREATE_TTL = 17, 18, 19, 21
 GET_EPHEMERALS, GET_ALL_CHILDREN_NUMBER, SET_WATCHES2, ADD_WATCH, WHO_AM_I = 103, 104, 105, 106, 107

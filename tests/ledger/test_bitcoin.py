@@ -14,6 +14,8 @@ from bitcoin.wallet import CBitcoinSecret, P2PKHBitcoinAddress
 
 from cluster import command, find_paths, wait_until
 
+pytestmark = [pytest.mark.quick(seconds=10), pytest.mark.needs("ledgers")]
+
 bitcoin.SelectParams("regtest")
 
 

@@ -9,6 +9,8 @@ import zmq
 from cluster import Cluster, wait_until
 from test_bitcoin import Node, agree
 
+pytestmark = [pytest.mark.quick(seconds=10), pytest.mark.needs("ledgers")]
+
 TOPICS = ["hashblock", "hashtx", "rawblock", "rawtx", "sequence"]
 SHORT_S = 30
 

@@ -12,6 +12,8 @@ import pytest
 from cluster import wait_until
 from test_bitcoin import Node
 
+pytestmark = pytest.mark.extra(seconds=80)
+
 NOBODY = "bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080"
 MINER = "mfWxJ45yp2SFn7UciZyNpvDKrzbhyfKrY8"
 PEERS, RPC = "127.0.0.1:18555", "127.0.0.1:18556"

@@ -3,8 +3,12 @@
 import threading
 import time
 
+import pytest
+
 from cluster import wait_until
 from ethereum import Sender, ask
+
+pytestmark = [pytest.mark.quick(seconds=10), pytest.mark.needs("ledgers")]
 
 SECONDS, DOWN_S = 15, 1.5
 

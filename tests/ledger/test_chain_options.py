@@ -8,6 +8,8 @@ import pytest
 from cluster import Cluster, command
 from ethereum import Refused, ask
 
+pytestmark = [pytest.mark.quick(seconds=20), pytest.mark.needs("ledgers")]
+
 MNEMONIC = "abandon " * 11 + "about"
 
 

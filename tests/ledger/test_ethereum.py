@@ -12,6 +12,8 @@ from cluster import command, wait_until
 from ethereum import WebSocket, address, ask, post
 from npm import install
 
+pytestmark = pytest.mark.long(seconds=30)
+
 HERE = pathlib.Path(__file__).resolve().parent / "clients"
 FOLDER = pathlib.Path(os.environ.get("ASTERISM_BUILD", HERE.parents[2] / "build" / "release")) / "ledger_clients"
 

@@ -5,6 +5,8 @@ import pytest
 from cluster import Cluster, OTHER_PORT_OFFSET
 from ethereum import Refused, address, ask
 
+pytestmark = [pytest.mark.quick(seconds=10), pytest.mark.needs("ledgers")]
+
 ADA, BOB = "0xf39fd6e51aad88f6f4ce6ab8827279cfffb92266", "0x70997970c51812dc3a010c7d01b50e0d17dc79c8"
 STRANGER = "0x" + "57" * 20
 # Stores its argument in slot 0; without one it returns the slot.

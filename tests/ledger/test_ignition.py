@@ -5,9 +5,13 @@ import os
 import shutil
 import subprocess
 
+import pytest
+
 from ethereum import address, ask
 from npm import install
 from test_ethereum import FOLDER, HERE
+
+pytestmark = pytest.mark.extra(seconds=220)
 
 PROJECT = FOLDER.parent / "ledger_ignition"
 

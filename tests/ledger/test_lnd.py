@@ -11,6 +11,8 @@ import pytest
 from cluster import Cluster, wait_until
 from test_bitcoin import Node, host
 
+pytestmark = pytest.mark.extra(seconds=220)
+
 NOBODY = "bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080"
 LIMIT_S = 90
 

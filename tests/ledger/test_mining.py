@@ -8,6 +8,8 @@ import pytest
 from cluster import wait_until
 from test_bitcoin import Node, agree
 
+pytestmark = [pytest.mark.quick(seconds=10), pytest.mark.needs("ledgers")]
+
 SIDE, OTHERS = 0, (1, 2)
 SHORT, LONG = 2, 5  # blocks that the sides mine
 FIRST_REWARD, HALVING = 50, 150

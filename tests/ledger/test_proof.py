@@ -8,6 +8,8 @@ import pytest
 from cluster import command
 from ethereum import ask
 
+pytestmark = [pytest.mark.quick(seconds=20), pytest.mark.needs("ledgers")]
+
 
 def proof(cluster, action, file):
     return command("proof", action, file, "--json", "--data", cluster.data)

@@ -31,6 +31,8 @@ from streams import connect as connect_sql
 from torrents import torrent
 from zookeeper import kazoo
 
+pytestmark = pytest.mark.long(seconds=840, alone=True, prints=True)
+
 MEMORY_MIB = 256
 SECONDS = int(os.environ.get("ASTERISM_LOAD_SECONDS", 120))
 NUMBERS = itertools.count()

@@ -11,6 +11,8 @@ from cluster import Cluster, wait_until
 from neighbour import loop_ns
 from zookeeper import RawSession, jute
 
+pytestmark = pytest.mark.long(seconds=130, alone=True, prints=True)
+
 MILLION, AT_ONCE = 1_000_000, 10_000
 CREATE, DELETE, GET_CHILDREN, MULTI = 1, 2, 8, 14
 

@@ -16,6 +16,8 @@ from cassandra.auth import PlainTextAuthProvider
 from cluster import Cluster, is_alive, resident_mb
 from cql import Raw, connect, keyspace
 
+pytestmark = pytest.mark.long(seconds=70, prints=True)
+
 SECONDS = float(os.environ.get("ASTERISM_EDGES_SECONDS", 60))
 ATTACKERS = 3  # of each door
 # What ends a connection, from either side.

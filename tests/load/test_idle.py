@@ -6,8 +6,12 @@ import pathlib
 import re
 import time
 
+import pytest
+
 from cluster import Cluster, command, resident_mb
 from cql import connect, keyspace
+
+pytestmark = pytest.mark.long(seconds=280, prints=True)
 
 SECONDS = 60
 SHARDS = 5000

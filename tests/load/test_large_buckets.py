@@ -9,6 +9,8 @@ import pytest
 from cluster import Cluster, peak_resident_mb, resident_mb, wait_until
 from s3 import MIB, Endpoint
 
+pytestmark = pytest.mark.long(seconds=240, prints=True)
+
 
 @pytest.fixture
 def node(tmp_path):

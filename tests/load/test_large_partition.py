@@ -4,9 +4,12 @@ import os
 import time
 
 import confluent_kafka
+import pytest
 
 from cluster import Cluster, resident_mb
 from kafka_clients import bootstrap
+
+pytestmark = pytest.mark.long(seconds=50, alone=True, prints=True)
 
 RECORDS, RECORD_BYTES = 5600, 900_000
 

@@ -5,10 +5,14 @@ import pathlib
 import random
 import sys
 
+import pytest
+
 sys.path.insert(0, str(pathlib.Path(__file__).parents[1] / "jobs"))
 
 from cluster import Cluster, peak_resident_mb
 from jobs import Jobs
+
+pytestmark = pytest.mark.long(seconds=250, prints=True)
 
 MEGABYTES = int(os.environ.get("ASTERISM_SORT_MB", 2000))
 MEMORY_MIB = 100

@@ -1,7 +1,11 @@
 """One statement of PostgreSQL writes more WAL than a replication slot may keep. It needs 40 GB of disk."""
 
+import pytest
+
 from cluster import Cluster, command, wait_until
 from databases import connect, instance, sql, switch_over
+
+pytestmark = pytest.mark.extra(seconds=900, prints=True)
 
 ROWS = 6_000_000
 SLOT_STATUS = "SELECT wal_status FROM pg_replication_slots WHERE slot_name = 'unread'"

@@ -4,9 +4,13 @@ import base64
 import os
 import subprocess
 
+import pytest
+
 from cluster import ASTERISM, Cluster, peak_resident_mb
 from cql import connect, keyspace
 from flood import Flood
+
+pytestmark = pytest.mark.long(seconds=400, prints=True)
 
 MEMORY_MB = 256
 ROWS, VALUE = 5_200_000, 1000

@@ -6,7 +6,11 @@ import os
 import pathlib
 import subprocess
 
+import pytest
+
 from cluster import ROOT, Cluster, peak_resident_mb
+
+pytestmark = pytest.mark.long(seconds=500, prints=True)
 
 BUILD = pathlib.Path(os.environ.get("ASTERISM_BUILD", ROOT / "build" / "release"))
 FILES = int(os.environ.get("ASTERISM_FILES", 1_000_000))

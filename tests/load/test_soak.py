@@ -7,8 +7,12 @@ import pathlib
 import subprocess
 import time
 
+import pytest
+
 import acknowledged
 from cluster import Cluster, nodes_agree, resident_mb, wait_until
+
+pytestmark = pytest.mark.extra(seconds=7500, prints=True)
 
 MINUTES = int(os.environ.get("ASTERISM_SOAK_MINUTES", 120))
 KILLS = 12

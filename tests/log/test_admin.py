@@ -16,6 +16,8 @@ from cluster import ASTERISM, Cluster, command, wait_until
 from kafka_admin import WireAdmin, compact
 from kafka_clients import bootstrap
 
+pytestmark = pytest.mark.long(seconds=20)
+
 PASSWORD = "a long password"
 SHA256, SHA512 = 1, 2
 LITERAL, PREFIXED = ACLResourcePatternType.LITERAL, ACLResourcePatternType.PREFIXED

@@ -11,6 +11,8 @@ import pytest
 from cluster import OTHER_PORT_OFFSET, Cluster, command, wait_until
 from kafka_clients import Confluent, Member, Python, ask, bootstrap, text
 
+pytestmark = pytest.mark.long(seconds=20)
+
 OFFSET_COMMIT, OFFSET_FETCH, FIND_COORDINATOR, LEAVE_GROUP, DELETE_GROUPS, OFFSET_DELETE = 8, 9, 10, 13, 42, 47
 INCREMENTAL_ALTER_CONFIGS, HEARTBEAT, DESCRIBE = 44, 68, 69
 LOADING, NOT_COORDINATOR, UNKNOWN_MEMBER, TOPIC_FORBIDDEN, UNSUPPORTED_VERSION = 14, 16, 25, 29, 35

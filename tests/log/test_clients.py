@@ -13,6 +13,8 @@ from confluent_kafka.admin import ConfigResource, NewTopic
 from cluster import is_alive, wait_until
 from kafka_clients import Confluent, Member, Python, ask, bootstrap, text
 
+pytestmark = [pytest.mark.quick(seconds=30), pytest.mark.needs("log")]
+
 FETCH, METADATA, OFFSET_FETCH, CREATE_TOPICS = 1, 3, 9, 19  # APIs
 UNKNOWN_TOPIC_OR_PARTITION, INVALID_CONFIG = 3, 40  # errors
 

@@ -19,6 +19,8 @@ from cluster import SMALL_DISK_MB, Cluster, command, nodes_agree, peak_resident_
 from emergency import damage_log
 from kafka_clients import Confluent, bootstrap
 
+pytestmark = pytest.mark.long(seconds=570)
+
 SOON = {"max.compaction.lag.ms": "500", "segment.bytes": "100000"}
 
 
@@ -213,7 +215,6 @@ def test_a_partition_is_compacted_on_a_disk_without_room_for_its_copy(small_disk
             assert compact_after(range(step, keys, 40))[-1][0] == keys + 1000 * (step + 1) - 1
 
 
-@pytest.mark.long
 def test_fifty_million_records_of_a_million_keys(tmp_path):
     keys, records = 1_000_000, 50_000_000
     with Cluster(tmp_path / "data") as cluster:

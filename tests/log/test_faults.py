@@ -15,6 +15,8 @@ from kafka_admin import WireAdmin
 from kafka_clients import Confluent, Member, Python, ask, bootstrap, text
 from kafka_load import Producer
 
+pytestmark = [pytest.mark.quick(seconds=60), pytest.mark.needs("log")]
+
 PARTITIONS = 4
 SECONDS = 20
 SESSION_S = 6

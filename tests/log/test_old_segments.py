@@ -7,6 +7,8 @@ from emergency import (Topic, begun_command, errors, flip, must, replace, run, s
                        wait_for_ok)
 from load import Load
 
+pytestmark = pytest.mark.long(seconds=30)
+
 RECORDS, RECORD_BYTES = 40, 200_000
 
 

@@ -17,6 +17,8 @@ from emergency import must
 from kafka_clients import bootstrap
 from schemas import call, record, register, registry_url
 
+pytestmark = [pytest.mark.quick(seconds=10), pytest.mark.needs("log")]
+
 
 def test_confluents_serializers_write_at_one_node_and_read_at_another(cluster):
     first, second = record(item="string"), record(item="string", n=("int", 1))

@@ -13,6 +13,8 @@ from cluster import Cluster, metric_sum, resident_mb, wait_until
 from emergency import Topic, brokers, must, segments, send, size_of
 from kafka_clients import ask, bootstrap, text
 
+pytestmark = pytest.mark.long(seconds=60)
+
 APPENDER = """
 local function append()
   while true do log.append("shared", "0") end
@@ -92,7 +94,6 @@ def test_offsets_beyond_what_a_coordinator_could_hold_in_memory_survive_a_kill(t
             wait_until(lambda: is_whole(group), 20, f"the offsets of {group}")
 
 
-@pytest.mark.long
 def test_idle_topics_give_back_memory_and_expired_records(tmp_path):
     with Cluster(tmp_path / "data", nodes=1) as cluster:
         topics = [Topic(cluster, f"t{k}", "segment.bytes=1000000", replicas=1) for k in range(30)]

@@ -14,6 +14,8 @@ from cluster import Cluster, command, nodes_agree, wait_until
 from kafka_clients import Confluent, ask, bootstrap
 from kafka_load import Producer
 
+pytestmark = pytest.mark.long(seconds=50)
+
 PARTITIONS = 4
 DESCRIBE_PRODUCERS = 61
 KILLS = int(os.environ.get("ASTERISM_KILLS", "6"))

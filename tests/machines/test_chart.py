@@ -26,6 +26,8 @@ from namespaces import why_not
 from orchestrator import Pods, StatefulSet
 from probes import probe
 
+pytestmark = pytest.mark.extra(seconds=450)
+
 CHART = ROOT / "deploy/helm/asterism"
 
 

@@ -12,6 +12,8 @@ from container import COMPOSE_COMMAND, forwarded, use_every_service
 from debian_root import make_debian_root
 from machines import machines
 
+pytestmark = pytest.mark.extra(seconds=1800)
+
 # The mounts and all processes end with the first process.
 ENTER = """
 root=$1 user=$2 folder=$3; shift 3

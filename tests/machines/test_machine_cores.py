@@ -4,10 +4,14 @@ import concurrent.futures
 import json
 import shutil
 
+import pytest
+
 from cluster import ASTERISM, wait_until
 from cores import assert_apart, assert_shards_and_voters_apart, holders_of_pieces
 from laptop_load import load_from
 from machines import machines
+
+pytestmark = pytest.mark.long(seconds=30)
 
 PASSWORD = "a long password"
 LOGIN = "--ca ca.pem --user admin --password-file password"

@@ -17,6 +17,8 @@ import redis
 from cluster import ASTERISM, PORT_OFFSET, command, find_paths, wait_until
 from probes import probe
 
+pytestmark = pytest.mark.long(seconds=30)
+
 SECRET = "a secret of thirty-two characters"
 PEERS = "127.0.0.1,127.0.0.2,127.0.0.3"
 

@@ -7,9 +7,14 @@ import re
 import shutil
 import time
 
+import pytest
+
 from cluster import ASTERISM, wait_until
 from laptop_load import load_from
 from machines import machines
+
+# It times how soon thirty processes notice a death.
+pytestmark = pytest.mark.long(seconds=60, alone=True)
 
 PASSWORD = "a long password"
 COUNT = 30

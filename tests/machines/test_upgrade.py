@@ -20,6 +20,8 @@ from queues import connect
 from s3 import Endpoint, content, fs, set_secret
 from views import Sql
 
+pytestmark = pytest.mark.extra(seconds=2400, prints=True)
+
 
 def program_of(release):
     """Built once, and kept in the user's cache."""

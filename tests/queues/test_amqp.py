@@ -10,6 +10,8 @@ import pytest
 from cluster import resident_mb, wait_until
 from queues import api, bodies, confirming, connect, next_message, ready, receive, refusal
 
+pytestmark = [pytest.mark.quick(seconds=20), pytest.mark.needs("queues")]
+
 
 @pytest.fixture
 def here(cluster):

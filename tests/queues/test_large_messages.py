@@ -14,6 +14,8 @@ from queues import OPENWIRE_PORT, STOMP_PORT, api, connect_amqp1, queue_command
 from stalls import measured, watched_cluster
 from test_openwire import Client
 
+pytestmark = pytest.mark.long(seconds=20, alone=True)
+
 MIB = 1 << 20
 
 

@@ -7,6 +7,8 @@ from aws import client
 from cluster import Cluster, command, nodes_agree, wait_until
 from queues import api, bodies, confirming, next_message, queue_command, ready, refusal
 
+pytestmark = [pytest.mark.quick(seconds=10), pytest.mark.needs("queues")]
+
 LOCAL = {"x-queue-type": "local"}
 
 

@@ -14,6 +14,8 @@ import pytest
 from cluster import ASTERISM, OTHER_PORT_OFFSET, Cluster, command, wait_until
 from queues import api, bodies, confirming, connect, connect_amqp1, next_message, queue_command, ready, receive
 
+pytestmark = pytest.mark.long(seconds=60)
+
 DOUBLED_MAX = 256
 both_protocols = pytest.mark.parametrize("scheme", ["amqp", "artemis"])
 

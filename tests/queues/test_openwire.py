@@ -9,6 +9,8 @@ from proton import Message
 from cluster import OTHER_PORT_OFFSET, Cluster
 from queues import OPENWIRE_PORT, STOMP_PORT, Stomp, api, confirming, connect_amqp1, next_message
 
+pytestmark = [pytest.mark.quick(seconds=10), pytest.mark.needs("queues")]
+
 NULL = b"\0"
 CONNECTION_INFO, CONSUMER_INFO, TRANSACTION_INFO, CONNECTION_CONTROL = 3, 5, 7, 18
 MESSAGE_PULL, DISPATCH, ACK, BYTES_MESSAGE, RESPONSE, EXCEPTION = 20, 21, 22, 24, 30, 31

@@ -18,6 +18,8 @@ from cluster import SMALL_DISK_MB, Cluster, command, find_paths, peak_resident_m
 from queues import STOMP_PORT, amqp_url, api, confirming, connect, next_message, queue_command, ready, receive
 from shop import Shop
 
+pytestmark = pytest.mark.long(seconds=80)
+
 
 def test_nothing_is_lost_or_repeated_while_nodes_are_killed(tmp_path):
     with Cluster(tmp_path / "data", stomp_port=STOMP_PORT) as cluster:
@@ -163,6 +165,7 @@ def drain(channel, queue, count):
     return round(count / (time.monotonic() - began))
 
 
+@pytest.mark.long(seconds=15, alone=True)  # a queue that fills slowly has its messages written once more
 def test_a_backlog_is_written_twice_and_its_disk_comes_back_without_other_data(tmp_path):
     other_mb, backlog_mb = 60, 300
     with Cluster(tmp_path / "data", nodes=1) as cluster:
@@ -193,7 +196,7 @@ def test_a_backlog_is_written_twice_and_its_disk_comes_back_without_other_data(t
         assert ready(connection.channel(), "other") == 1000 * other_mb
 
 
-@pytest.mark.long
+@pytest.mark.long(seconds=200, alone=True, prints=True)
 def test_a_backlog_costs_neither_memory_nor_speed(tmp_path):
     messages, sample = 2_000_000, 100_000
     with Cluster(tmp_path / "data") as cluster:
@@ -214,7 +217,7 @@ def test_a_backlog_costs_neither_memory_nor_speed(tmp_path):
         assert all(rate > 0.6 * usual for rate, usual in zip(long, empty))
 
 
-@pytest.mark.long
+@pytest.mark.long(seconds=30, alone=True)
 def test_ten_thousand_idle_queues(tmp_path):
     with Cluster(tmp_path / "data") as cluster:
         channel = connect(cluster).channel()

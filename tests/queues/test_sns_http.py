@@ -17,6 +17,8 @@ from aws import Queue, client, code_of
 from cluster import OTHER_PORT_OFFSET, Cluster, command, wait_until
 from queues import confirming, queue_command
 
+pytestmark = pytest.mark.long(seconds=30)
+
 Post = collections.namedtuple("Post", "headers body time")
 
 

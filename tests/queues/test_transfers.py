@@ -10,10 +10,13 @@ import time
 
 import pika
 import proton
+import pytest
 
 from cluster import Cluster, command, wait_until
 from queues import STOMP_PORT, Transactions, api, bodies, confirming, connect, connect_amqp1, ready, receive, refusal
 from shop import LOST_CONNECTIONS
+
+pytestmark = pytest.mark.long(seconds=20)
 
 QUEUES = "orders", "debits", "credits", "booked"
 ORDERS = 20_000

@@ -9,6 +9,8 @@ import pytest
 from cluster import Cluster, command, own_status, wait_until
 from releases import FOLDER, NUMBERS, SERVICES
 
+pytestmark = [pytest.mark.quick(seconds=60), pytest.mark.needs("all")]
+
 
 def go_back_to(moment, monkeypatch):
     """Sets the clock of new processes, because records, messages and groups expire some days after the recording."""

@@ -7,6 +7,8 @@ import subprocess
 
 import pytest
 
+pytestmark = pytest.mark.long(seconds=60)
+
 ASTERISM = os.environ["ASTERISM"]
 
 
@@ -18,7 +20,7 @@ def sim(*arguments):
     return results
 
 
-@pytest.mark.parametrize("nodes", [100, pytest.param(1000, marks=pytest.mark.long)])
+@pytest.mark.parametrize("nodes", [100, pytest.param(1000, marks=pytest.mark.extra(seconds=900, prints=True))])
 def test_a_cluster_forms_grows_and_loses_a_rack_at_a_flat_cost(nodes):
     small, = sim("--scale", 10)
     large, = sim("--scale", nodes)

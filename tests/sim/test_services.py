@@ -7,6 +7,8 @@ import pytest
 
 from test_sim import ASTERISM, sim
 
+pytestmark = pytest.mark.quick(seconds=30)
+
 SEEDS = 2
 HELP = subprocess.run([ASTERISM, "sim", "--help"], capture_output=True, text=True, check=True).stdout
 SERVICES = re.search(r"--service \{(.*?)\}", HELP)[1].split(",")

@@ -9,6 +9,8 @@ import warnings
 
 import pytest
 
+pytestmark = pytest.mark.long(seconds=760)
+
 ASTERISM = os.environ["ASTERISM"]
 SEEDS = int(os.environ.get("SIM_SEEDS", "100"))
 # The long search begins elsewhere.

@@ -20,6 +20,8 @@ from cluster import OTHER_PORT_OFFSET, ROOT, Cluster, command
 from npm import install
 from streams import connect, psql, rows, url
 
+pytestmark = pytest.mark.long(seconds=20)
+
 CLIENTS = pathlib.Path(__file__).resolve().parent / "clients"
 FOLDER = pathlib.Path(os.environ.get("ASTERISM_BUILD", ROOT / "build" / "release")) / "stream_clients"
 

@@ -15,6 +15,8 @@ from cluster import OTHER_PORT_OFFSET, Cluster, command, wait_until
 from emergency import must, wait_until_all_are_up
 from streams import connect, psql, rows, url
 
+pytestmark = pytest.mark.long(seconds=30)
+
 
 def test_pandas_keeps_the_old_rows_if_replacing_them_fails(cluster):
     engine = sqlalchemy.create_engine(url(cluster, scheme="postgresql+psycopg2"))

@@ -21,6 +21,8 @@ from s3 import PASSWORD, Endpoint, guarded_cluster, keys
 from stalls import measured
 from views import Sql, produce
 
+pytestmark = pytest.mark.long(seconds=110)
+
 ICEBERG = "WITH (format = 'iceberg')"
 
 

@@ -10,6 +10,8 @@ import pytest
 from cluster import HOLD_MS_MAX, Cluster, peak_resident_mb, wait_until
 from streams import connect, rows
 
+pytestmark = pytest.mark.long(seconds=20)
+
 MEMORY_MIB = 64
 ROWS = 2000
 # Each of these rows has 100 KB, so all have three times the node's memory. No two are equal.

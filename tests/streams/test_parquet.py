@@ -23,6 +23,8 @@ from s3 import Endpoint
 from test_sql_command import running
 from views import Sql
 
+pytestmark = pytest.mark.long(seconds=50)
+
 LIBRARY = pathlib.Path(ASTERISM).with_name("libduckdb.so")
 NUMBERS = "SELECT n, n % 10 AS kind, md5(n::text) AS digest FROM generate_series({}, {}) AS n"
 # A row takes about a millisecond.

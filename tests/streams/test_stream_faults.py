@@ -17,6 +17,8 @@ from cluster import OTHER_PORT_OFFSET, Cluster, peak_resident_mb, wait_until
 from emergency import Topic, must, wait_until_all_are_up
 from views import Sql, consume, produce, producer
 
+pytestmark = [pytest.mark.quick(seconds=20), pytest.mark.needs("streams")]
+
 BANK = """
 CREATE TABLE transfers (id int, payer int, payee int, amount int) WITH (topic = 'transfers');
 CREATE MATERIALIZED VIEW credits AS SELECT payee AS account, sum(amount) FROM transfers GROUP BY 1;
@@ -137,7 +139,7 @@ def test_each_record_counts_once_and_the_total_is_always_zero(tmp_path):
         must(cluster, "verify")
 
 
-@pytest.mark.parametrize("later_records", [5, pytest.param(1, marks=pytest.mark.long)])
+@pytest.mark.parametrize("later_records", [5, pytest.param(1, marks=pytest.mark.long(seconds=20))])
 def test_a_view_fails_when_its_partition_has_lost_what_it_had_read(tmp_path, later_records):
     """The partition begins again, and grows beyond the view's offset or stays below it."""
     with Cluster(tmp_path / "data", 3, OTHER_PORT_OFFSET) as cluster, Sql(cluster) as sql:
@@ -156,7 +158,7 @@ def blob_of(choose):
     return choose.randbytes(1000).hex()
 
 
-@pytest.mark.long
+@pytest.mark.long(seconds=200, prints=True)
 def test_a_join_has_ten_times_more_state_than_the_memory(tmp_path):
     memory_mib, count, choose = 128, 350_000, random.Random(1)
     with Cluster(tmp_path / "data", 1, OTHER_PORT_OFFSET, memory=memory_mib) as cluster, Sql(cluster) as sql:

@@ -14,7 +14,7 @@ from emergency import must, wait_until_all_are_up
 from feeds import follows, take_messages
 from views import Sql
 
-pytestmark = pytest.mark.needs("keys", "queues", "databases")
+pytestmark = [pytest.mark.long(seconds=60), pytest.mark.needs("keys", "queues", "databases")]
 ACCOUNTS, FILLER = 20, 3000
 VIEWS = """
 CREATE TABLE accounts () WITH (database = 'shop'); CREATE TABLE loans () WITH (database = 'shop');

@@ -16,6 +16,8 @@ from emergency import Topic, must
 from kafka_clients import bootstrap
 from views import Sql, consume, produce, producer
 
+pytestmark = [pytest.mark.quick(seconds=30), pytest.mark.needs("streams")]
+
 JUNE = datetime.datetime(2026, 6, 1)
 
 

@@ -18,6 +18,8 @@ import pytest
 
 from cluster import command, wait_until
 
+pytestmark = pytest.mark.long(seconds=40)
+
 CONTENT = random.Random(3).randbytes(200_000)
 PIECE = 16384
 

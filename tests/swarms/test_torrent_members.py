@@ -5,8 +5,12 @@ import random
 import re
 import subprocess
 
+import pytest
+
 from cluster import ASTERISM, PORT_OFFSET, Cluster, command, wait_until
 from torrents import content_of, listed, put, torrent
+
+pytestmark = pytest.mark.long(seconds=20)
 
 SEED = f"127.0.0.1:{6891 + PORT_OFFSET}"
 RANDOM = random.Random(2)

@@ -18,6 +18,8 @@ import requests
 from cluster import ASTERISM, OTHER_PORT_OFFSET, PORT_OFFSET, Cluster, command, wait_until
 from torrents import console, content_of, listed, put, refusal, torrent
 
+pytestmark = [pytest.mark.quick(seconds=40), pytest.mark.needs("swarms")]
+
 SEED, OTHER_SEED = (f"127.0.0.1:{port + PORT_OFFSET}" for port in (6891, 6890))
 RANDOM = random.Random(1)
 FILES = {"a.bin": RANDOM.randbytes(300_001), "empty": b"", "sub/b ü.txt": b"small", "sub/c": RANDOM.randbytes(70_000)}

@@ -12,6 +12,8 @@ from cluster import answers, command
 from databases import must
 from programs import each_node_killed
 
+pytestmark = pytest.mark.extra(seconds=900)
+
 PORT = 8090
 SMALL = {"AIRFLOW__CORE__LOAD_EXAMPLES": "false", "AIRFLOW__CORE__SIMPLE_AUTH_MANAGER_ALL_ADMINS": "true",
          "AIRFLOW__API__PORT": str(PORT), "AIRFLOW__API__BASE_URL": f"http://127.0.0.1:{PORT}", "AIRFLOW__API__WORKERS": "1",

@@ -14,6 +14,8 @@ from programs import BROKERS
 from test_kafka_connect import WORKER, configure
 from typed_pages import standard_ports
 
+pytestmark = pytest.mark.extra(seconds=900)
+
 TOPIC = "shop.public.appended"
 PLAIN_JSON = {f"{part}.converter{ending}": value for part in ("key", "value")
               for ending, value in (("", "org.apache.kafka.connect.json.JsonConverter"), (".schemas.enable", "false"))}

@@ -14,6 +14,8 @@ from cluster import answers
 from databases import must
 from programs import each_node_killed
 
+pytestmark = pytest.mark.extra(seconds=60)
+
 PORT = 8000
 
 

@@ -13,6 +13,8 @@ from databases import must
 from kafka_records import Writer, has_open_transaction, records
 from programs import BROKERS, each_node_killed
 
+pytestmark = pytest.mark.extra(seconds=900)
+
 WORDS = 7
 SMALL = {"jobmanager.rpc.address": "localhost", "rest.address": "localhost", "rest.bind-port": "18081-18089",
          "taskmanager.host": "localhost", "execution.checkpointing.interval": "1s", "state.storage.fs.memory-threshold": "0",

@@ -6,6 +6,8 @@ import installed
 import page
 from programs import each_node_killed
 
+pytestmark = pytest.mark.extra(seconds=900)
+
 QUICKER = {"hbase.master.info.port": -1, "hbase.regionserver.info.port": -1, "zookeeper.session.timeout": 15000,
            "hbase.regionserver.handler.count": 5}
 

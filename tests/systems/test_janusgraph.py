@@ -6,6 +6,8 @@ import installed
 import page
 from programs import each_node_killed
 
+pytestmark = pytest.mark.extra(seconds=900)
+
 GODS = 12
 
 

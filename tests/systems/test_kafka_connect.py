@@ -12,6 +12,8 @@ from kafka_java import write_properties
 from kafka_records import has_aborted_records, has_open_transaction, kill_in_a_transaction, records
 from programs import BROKERS, each_node_killed
 
+pytestmark = pytest.mark.extra(seconds=900)
+
 URL = "http://127.0.0.1:8083"
 WORKER = {"group.id": "connect", "listeners": URL, "plugin.discovery": "service_load", "scheduled.rebalance.max.delay.ms": 0,
           "consumer.session.timeout.ms": 6000,

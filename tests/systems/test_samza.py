@@ -8,6 +8,8 @@ from databases import must
 from kafka_records import Writer, records
 from programs import BROKERS, each_node_killed
 
+pytestmark = pytest.mark.extra(seconds=900)
+
 JOB = {"app.name": "distinct", "job.name": "distinct", "task.commit.ms": 1000, "job.debounce.time.ms": 2000,
        "job.coordinator.zk.session.timeout.ms": 10000, "systems.kafka.default.stream.samza.offset.default": "oldest",
        "serializers.registry.text.class": "org.apache.samza.serializers.StringSerdeFactory",

@@ -11,6 +11,8 @@ import pypi
 from databases import must
 from programs import each_node_killed
 
+pytestmark = pytest.mark.extra(seconds=900)
+
 SMALL = {"spark.ui.enabled": "false", "spark.sql.shuffle.partitions": 2, "spark.databricks.delta.snapshotPartitions": 2,
          "spark.driver.host": "127.0.0.1", "spark.driver.extraJavaOptions": "-XX:TieredStopAtLevel=1"}
 TABLE = "delta.`s3a://lake/orders`"

@@ -11,6 +11,8 @@ from databases import must
 from kafka_records import Writer, records
 from programs import BROKERS, JAVA_OPTIONS, each_node_killed
 
+pytestmark = pytest.mark.extra(seconds=900)
+
 NIMBUS_PORT = 6627
 LIGHTER = {"nimbus.seeds": ["localhost"], "supervisor.slots.ports": [6700], "worker.childopts": " ".join(JAVA_OPTIONS),
            "topology.spout.wait.strategy": "org.apache.storm.policy.WaitStrategyPark", "topology.spout.wait.park.microsec": 20000,

@@ -13,6 +13,8 @@ from databases import must
 from kafka_records import Writer
 from programs import BROKERS, each_node_killed
 
+pytestmark = pytest.mark.extra(seconds=900)
+
 PORT = 8088
 API = f"http://127.0.0.1:{PORT}/api/v1"
 ADMIN = {"username": "ada", "password": "lovelace"}

@@ -11,6 +11,8 @@ import pypi
 from cluster import Cluster, answers, command
 from typed_pages import standard_ports
 
+pytestmark = pytest.mark.extra(seconds=900)
+
 PORT = 8008
 MESSAGES_PER_TURN = 20
 UNLIMITED = "rc_message: {per_second: 1000, burst_count: 1000}\n"

@@ -13,7 +13,7 @@ if(NOT ASTERISM_FUZZERS)
   set(equipment ${CMAKE_SOURCE_DIR}/tests/filesystem)
   add_executable(filesystem_hdfs_in_memory EXCLUDE_FROM_ALL ${equipment}/hdfs_in_memory.cc ${equipment}/files.cc)
   target_link_libraries(filesystem_hdfs_in_memory PRIVATE asterism_files asterism_runtime)
-  # A load for bench/files and tests/long.
+  # A load for bench/files and tests/load.
   add_executable(files_load EXCLUDE_FROM_ALL ${CMAKE_SOURCE_DIR}/bench/files_load.cc)
   target_link_libraries(files_load PRIVATE asterism_files asterism_runtime)
   set_target_properties(files_load PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
