@@ -1,12 +1,15 @@
 """The rules of the house. Each function takes a tree (or what a tool said of it) and returns the violations as lines
 of text, so that test_rules_can_fail.py can plant violations in trees of its own."""
 
+import ast
 import graphlib
 import json
 import os
 import pathlib
 import re
 import subprocess
+
+import suites
 
 # Each folder includes only those before it.
 ENGINE = [f"engine/{name}" for name in "base ports runtime storage group raft cluster overlay".split()]
@@ -523,6 +526,31 @@ def levels_in_the_manual(tree: Tree) -> list[str]:
     pages = [name for name in manual_pages(tree) if not name.startswith(("docs/internals/", "docs/operate/upgrade.md"))]
     return [f"{name}: names {' '.join(found.split())}" for name in pages
             for found in re.findall(r"\blevels?\s+\d+\b|feature.level`?[^\n.]{0,40}\b(?:19|2\d)\b", tree.text(name), re.I)]
+
+
+# Besides ours: pytest's own marks, and that of the plugin in the wheel.
+KNOWN_MARKS = {*suites.MARKS, "parametrize", "skipif", "usefixtures", "asterism"}
+
+
+def wrong_marks(tree: Tree) -> list[str]:
+    """A misspelt mark would put a test into the wrong tier, and an expected failure would hide a fault."""
+    wrong = []
+    for name in tree.files:
+        # The plugins in drivers/ mark the tests of other projects.
+        if not re.fullmatch(r"tests/(?!extra/drivers/).*\.py", name) or "pytest" not in tree.text(name):
+            continue
+        module = ast.parse(tree.text(name))
+        if any(isinstance(node, ast.Attribute) and node.attr == "xfail" for node in ast.walk(module)):
+            wrong.append(f"{name}: expects a failure")
+        for mark, call in suites.written_marks(module):
+            if mark not in {*KNOWN_MARKS, "xfail"}:
+                wrong.append(f"{name}: has the unknown mark {mark}")
+            elif mark in suites.TIERS and call.args:
+                wrong.append(f"{name}: the arguments of the mark {mark} need their names")
+            elif mark == "needs":
+                wrong += [f"{name}: needs {service}, which is no service" for service in map(ast.literal_eval, call.args)
+                          if service != "all" and f"services/{service}" not in SERVICES]
+    return wrong
 
 
 # In pieces, so that this file passes its own test.

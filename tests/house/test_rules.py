@@ -19,7 +19,7 @@ def nothing(wrong):
     rules.wrong_includes, rules.wrong_runtimes, rules.impure_codecs, rules.folders_without_readme, rules.wrong_map,
     rules.broken_links, rules.dead_citations, rules.wrong_sizes, rules.forbidden_words, rules.circular_directories,
     rules.beyond_the_front, rules.handmade_nodes, rules.protocol_in_the_log, rules.unreached_pages, rules.long_pages,
-    rules.old_level_gates, rules.levels_in_the_manual],
+    rules.old_level_gates, rules.levels_in_the_manual, rules.wrong_marks],
     ids=lambda rule: rule.__name__)
 def test_rule(tree, rule):
     nothing(rule(tree))

@@ -28,6 +28,16 @@ def test_upward_include(plant):
         "src/engine/raft/a.h: includes services/tables/b.h, and services/tables is above engine/raft"]
 
 
+@pytest.mark.parametrize("line, said", [
+    ("pytestmark = pytest.mark.quik", "has the unknown mark quik"),
+    ("pytest.param(1, marks=pytest.mark.xfail(reason='slow'))", "expects a failure"),
+    ("def test(): pytest.xfail('slow')", "expects a failure"),
+    ("pytestmark = pytest.mark.long(60)", "the arguments of the mark long need their names"),
+    ("pytestmark = [pytest.mark.quick, pytest.mark.needs('ledger')]", "needs ledger, which is no service")])
+def test_a_wrong_mark(plant, line, said):
+    assert rules.wrong_marks(plant({"tests/log/test_a.py": line})) == [f"tests/log/test_a.py: {said}"]
+
+
 def test_directories_that_include_one_another(plant):
     files = {"src/front/a/x.h": '#include "front/b/y.h"\n', "src/front/b/y.h": "",
              "src/front/b/y_test.cc": '#include "front/a/x.h"\n'}
