@@ -19,8 +19,8 @@ def shard(number, after, to, replicas, keyspace="shop", **move):
 
 
 def page(shards, after=None, applied=7, total=None):
-    return {"applied": applied, "total": total or len(shards), "nodes": [{"id": k, "name": f"n{k}"} for k in (1, 2, 3)],
-            "shards": shards, "next": after}
+    return {"applied": applied, "total": total or len(shards), "shards": shards, "next": after,
+            "nodes": [{"id": k, "name": f"n{k}", "machine_name": f"n{k}"} for k in (1, 2, 3)]}
 
 
 QUARTERS = [shard(4, 2**62, LEAST, [1, 2]), shard(1, LEAST, -2**62, [1, 2]), shard(2, -2**62, 0, [2, 1]),

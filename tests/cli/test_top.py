@@ -19,6 +19,11 @@ from pretended import ASTERISM, command, status_of
 pytestmark = pytest.mark.long(seconds=30)
 
 
+def rates(requests_s, slow_ms):
+    return {"requests_s": requests_s, "errors_s": 1, "received_bytes_s": 2048, "sent_bytes_s": 1024, "median_ms": 0.5,
+            "slow_ms": slow_ms}
+
+
 def loaded(name, cpu=lambda asked: 0.0, **load):
     """A node whose processor time is a function of how often it was asked."""
     asked = [0]
@@ -27,7 +32,9 @@ def loaded(name, cpu=lambda asked: 0.0, **load):
         asked[0] += 1
         standard = {"state": "serving", "reads_s": 0.0, "writes_s": 0.0, "failures_s": 0.0, "median_ms": 0.25,
                     "slow_ms": 12.5, "loop_lag_ms": 0.06, "connections": 3, "hints": 0, "store_bytes": 5 << 20,
-                    "resident_bytes": 21 << 20, "cpu_s": cpu(asked[0])}
+                    "resident_bytes": 21 << 20, "cpu_s": cpu(asked[0]),
+                    "data_bytes": load.get("store_bytes", 5 << 20), "free_bytes": 3 << 30,
+                    "traffic": rates(load.get("reads_s", 0) + load.get("writes_s", 0), 12.5)}
         return 200, {**status_of(name), "load": {**standard, **load}}
 
     return {("GET", "/status"): answer}
@@ -44,12 +51,11 @@ def test_without_a_terminal_one_frame_is_printed(cluster):
     assert lines[0] == "asterism  2 of 3 nodes up   shards 48   metadata leader n1"
     assert "requests/s" in lines[1] and lines[1].endswith("██ 1.3k now")
     header, n1, n2 = (line.split() for line in lines[2:5])
-    assert header == ["node", "state", "up", "cpu%", "mem", "reads", "writes", "fail", "p50", "p99", "conn", "hints",
-                      "lag", "disk"]
-    assert n1[:2] == ["n1", "up"] and n1[4:] == ["21M", "1.2k", "99", "0", "0.25", "12", "3", "0", "0.06", "5.0M"]
-    assert 50 / seconds - 1 < float(n1[3]) < 60  # half a second between two looks, which are a second or more apart
-    assert n2 == ["n2", "down"] + ["-"] * 12
-    assert lines[5].split() == ["n3", "up"] + ["-"] * 12  # of another machine, and n1 does not relay its load
+    assert header == ["node", "state", "cpu%", "mem", "req/s", "err/s", "net/s", "reads", "writes", "p50", "p99", "disk", "free"]
+    assert n1[:2] == ["n1", "up"] and n1[3:] == ["21M", "1.3k", "1.0", "3.0K", "1.2k", "99", "0.50", "12", "5.0M", "3.0G"]
+    assert 50 / seconds - 1 < float(n1[2]) < 60  # half a second between two looks, which are a second or more apart
+    assert n2 == ["n2", "down"] + ["-"] * 11
+    assert lines[5].split() == ["n3", "up"] + ["-"] * 11  # of another machine, and n1 does not relay its load
     assert all(len(line) <= 80 for line in lines)
 
 
@@ -72,10 +78,6 @@ def test_json(cluster):
 
 def counting(name, leaderless=0, **services):
     """A node that reports the traffic of its services, each as (requests_s, slow_ms)."""
-    def rates(requests_s, slow_ms):
-        return {"requests_s": requests_s, "errors_s": 1, "received_bytes_s": 2048, "sent_bytes_s": 1024, "median_ms": 0.5,
-                "slow_ms": slow_ms}
-
     total = rates(sum(each[0] for each in services.values()), max(each[1] for each in services.values()))
     _, status = loaded(name, traffic=total, services={key: rates(*each) for key, each in services.items()})["GET", "/status"]()
     holdings = {"log": {"holds": {"topics": 1, "open_partitions": 3, "bytes": 2048}, "holds_more": True}}
@@ -84,34 +86,34 @@ def counting(name, leaderless=0, **services):
 
 
 @pytest.fixture
-def upgrading(cluster):
-    """n1 is of a release that counts only CQL."""
-    return cluster(loaded("n1", reads_s=5), counting("n2", 2, log=(100, 4), files=(20, 30)), counting("n3", 2, log=(300, 9)))[0]
+def busy(cluster):
+    """n1 is down."""
+    return cluster(None, counting("n2", 2, log=(100, 4), files=(20, 30)), counting("n3", 2, log=(300, 9)))[0]
 
 
 def rows_of(text):
     return {line.split()[0]: line.split()[1:] for line in text.splitlines() if line}
 
 
-def test_top_adds_the_services_of_the_nodes_that_count_them(upgrading):
-    text = command("top", "--data", upgrading).stdout
+def test_top_adds_the_services_of_all_nodes(busy):
+    text = command("top", "--data", busy).stdout
     rows = rows_of(text)
-    assert rows["requests/s"][-2:] == ["425", "now"]
-    assert rows["log"] == ["400", "2.0", "0.50", "9.00", "4.0K", "2.0K", "2"]
+    assert rows["requests/s"][-2:] == ["420", "now"]
+    assert rows["log"] == ["400", "2.0", "0.50", "9.00", "4.0K", "2.0K", "0.0", "2"]
     n1, n2 = (dict(zip(rows["node"], rows[name])) for name in ("n1", "n2"))
-    assert (n1["req/s"], n1["reads"], n1["p99"]) == ("-", "5.0", "12")
+    assert (n1["req/s"], n1["reads"], n1["p99"]) == ("-", "-", "-")
     assert (n2["req/s"], n2["err/s"], n2["net/s"], n2["p99"]) == ("120", "1.0", "3.0K", "30")
     assert all(len(line) <= 80 for line in text.splitlines())
-    said = json.loads(command("top", "--json", "--data", upgrading).stdout)
-    assert said["requests_s"] == 5 and said["traffic"]["requests_s"] == 420
+    said = json.loads(command("top", "--json", "--data", busy).stdout)
+    assert said["traffic"]["requests_s"] == 420
     assert said["nodes"][0]["traffic"] is None and said["nodes"][1]["slow_ms"] == 12.5
     assert [(row["name"], row["requests_s"]) for row in said["services"]] == [("log", 400), ("files", 20)]
 
 
-def test_status_asks_a_node_that_knows_what_services_hold(upgrading):
-    rows = rows_of(command("status", "--data", upgrading).stdout)
-    assert " ".join(rows["log"][6:]) == "2 at least 1 topic, 3 open partitions, 2.0 KiB"
-    assert rows["files"][6:] == ["0"]
+def test_status_shows_what_services_hold(busy):
+    rows = rows_of(command("status", "--data", busy).stdout)
+    assert " ".join(rows["log"][7:]) == "2 at least 1 topic, 3 open partitions, 2.0 KiB"
+    assert rows["files"][7:] == ["0"]
 
 
 def test_a_change_of_members_has_a_bar(cluster):

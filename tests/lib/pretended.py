@@ -16,7 +16,7 @@ def command(*arguments, timeout=30, **options):
 
 def status_of(name, state="serving", applied=7, leader="n1"):
     return {"name": name, "id": int(name[1:]), "state": state, "cluster": "asterism", "uptime_s": 12.5,
-            "metadata": {"leader": leader, "applied": applied},
+            "metadata": {"leader": leader, "applied": applied, "majority": True},
             "nodes": [{"name": f"n{k}", "address": f"127.0.0.{k}", "up": True} for k in (1, 2, 3)],
             "shards": {"total": 48, "keyspaces": {"shop": 32, "logs": 16}}, "memory_bytes": 3 << 20}
 

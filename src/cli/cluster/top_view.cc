@@ -133,7 +133,7 @@ void TopView::take(const std::vector<NodeAnswer>& answers, Instant now) {
     node.uptime_s = number_at(status, "uptime_s");
     node.memory_bytes = number_at(status, "load.resident_bytes");
     node.table_bytes = number_at(status, "load.store_bytes");
-    node.disk_bytes = number_at(status, "load.data_bytes").or_else([&] { return node.table_bytes; });
+    node.disk_bytes = number_at(status, "load.data_bytes");
     node.free_bytes = number_at(status, "load.free_bytes");
     node.reads_s = number_at(status, "load.reads_s");
     node.writes_s = number_at(status, "load.writes_s");
