@@ -1,18 +1,18 @@
 """With every service under load at once, each node stays within its memory budget. Each load prepares the cluster and
 returns its clients: functions that do one round of work and check it, which run side by side, again and again."""
 
-import concurrent.futures
 import functools
 import itertools
 import json
+import multiprocessing
 import os
 import pathlib
 import subprocess
 import sys
 import time
+import traceback
+import uuid
 
-import cassandra.cluster
-import pika
 import pytest
 import requests
 
@@ -31,21 +31,15 @@ from streams import connect as connect_sql
 from torrents import torrent
 from zookeeper import kazoo
 
-pytestmark = pytest.mark.long(seconds=840, alone=True, prints=True)
+pytestmark = pytest.mark.long(seconds=540, alone=True, prints=True)
 
 MEMORY_MIB = 256
 SECONDS = int(os.environ.get("ASTERISM_LOAD_SECONDS", 120))
-NUMBERS = itertools.count()
 REFUSED = "refused"
 
 
-class CommandFailed(Exception):
-    """A command has ended with an error. Wrong data fail an assertion instead."""
-
-
 def check(done):
-    if done.returncode != 0:
-        raise CommandFailed(done.stdout + done.stderr)
+    assert done.returncode == 0, done.stdout + done.stderr
     return done.stdout
 
 
@@ -86,7 +80,7 @@ def files(cluster, folder):
 
     def write_and_read(number):
         node = cluster.nodes[number % len(cluster.nodes)]
-        hdfs, path = hdfs_cli(f"{node['address']}:{node['hdfs']}", user="root"), f"/file{next(NUMBERS)}"
+        hdfs, path = hdfs_cli(f"{node['address']}:{node['hdfs']}", user="root"), f"/file{uuid.uuid4()}"
         # On an overloaded machine the write of a piece may time out.
         if hdfs.run("put", source, path).returncode != 0:
             return REFUSED
@@ -102,7 +96,7 @@ def jobs(cluster, folder):
     run(cluster, "fs", "put", write_lines(folder / "lines", 2_000_000, 100), "/")
 
     def sort():
-        output = f"/sorted{next(NUMBERS)}"
+        output = f"/sorted{uuid.uuid4()}"
         check(Jobs(cluster, folder).command("run", "sort", "-input", "/lines", "-output", output, timeout=900))
         run(cluster, "fs", "rm", "-r", "--skip-trash", output)
     return [sort]
@@ -131,8 +125,7 @@ def applications(cluster, folder):
         # On an overloaded machine the link to the application's node may time out.
         if answer.status_code >= 500 and "noconnection" in answer.text:
             return REFUSED
-        if not answer.ok:
-            raise requests.HTTPError(f"{answer.status_code} {answer.text}")
+        assert answer.ok, f"{answer.status_code} {answer.text}"
         assert answer.content == body
     return [functools.partial(call, address) for address in cluster.addresses() * 4]
 
@@ -206,44 +199,46 @@ def large(cluster, folder):
     return [functools.partial(maker(cluster, folder), number) for number, maker in enumerate(large_requests.MAKERS)]
 
 
-def repeat(client, end):
-    """Returns the outcome of each round."""
-    # Linux applies this to the thread and its children: some fifty clients would leave the nodes no processor.
+def repeat(client, end, results):
+    """Sends the outcome of each round, or the traceback of a failure."""
+    # Some fifty clients would leave the nodes no processor.
     os.nice(10)
-    outcomes = [client()]
-    while time.monotonic() < end:
-        outcomes.append(client())
-    return outcomes
+    try:
+        outcomes = [client()]
+        while time.monotonic() < end:
+            outcomes.append(client())
+        results.send(outcomes)
+    except Exception:
+        results.send(traceback.format_exc()[-3000:])
+
+
+def start(client, end):
+    """Gives the client a process of its own. As threads of one interpreter, clients miss their protocols' deadlines."""
+    results, sender = multiprocessing.Pipe(duplex=False)
+    multiprocessing.get_context("fork").Process(target=repeat, args=(client, end, sender), daemon=True).start()
+    return results
 
 
 OLDER = [tables, log, files, jobs, swarms, applications, ledgers]
-LOADS = [*OLDER, keys, queues, content, streams, large]
-OVERLOADED = pytest.mark.xfail(reason="with all services on two cores requests time out, and applications lose leases",
-                               raises=(CommandFailed, subprocess.CalledProcessError, requests.HTTPError,
-                                       pika.exceptions.AMQPConnectionError, cassandra.cluster.NoHostAvailable))
+ELEVEN = [*OLDER, keys, queues, content, streams]
 
 
-@pytest.mark.parametrize("loads", [*(pytest.param([load], id=load.__name__) for load in LOADS),
-                                   pytest.param(OLDER, id="together"),
-                                   pytest.param(LOADS[:-1], id="eleven", marks=OVERLOADED),
-                                   pytest.param(LOADS, id="everything", marks=OVERLOADED)])
-def test_nodes_stay_within_the_budget(tmp_path, loads):
+@pytest.mark.parametrize("loads, margin_mib", [
+    pytest.param(OLDER, 0, id="together"),
+    pytest.param(ELEVEN, 64, id="eleven"),
+    pytest.param([*ELEVEN, large], 64 + 3 * large_requests.LARGEST_MIB, id="everything")])
+def test_nodes_stay_within_the_budget(tmp_path, loads, margin_mib):
     with Cluster(tmp_path / "data", memory=MEMORY_MIB) as cluster:
-        clients = [(load.__name__, client) for load in loads for client in load(cluster, tmp_path)]
-        end = time.monotonic() + SECONDS * min(1, len(loads) / len(OLDER))
-        with concurrent.futures.ThreadPoolExecutor(len(clients)) as pool:
-            running = [(name, pool.submit(repeat, client, end)) for name, client in clients]
+        clients = [(load, client) for load in loads for client in load(cluster, tmp_path)]
+        end = time.monotonic() + SECONDS
+        running = [(load, start(client, end)) for load, client in clients]
+        ended = [(load, results.recv()) for load, results in running]
         peaks = [round(peak_resident_mb(node["pid"])) for node in cluster.nodes]
         print(f"\npeaks: {peaks} MiB")
-        for name, each in running:
-            if each.exception():
-                print(f"a client of {name} has failed: {each.exception()!r:.300}")
-        margin_mib = 64 if large in loads or len(loads) > len(OLDER) else 0
-        assert max(peaks) <= MEMORY_MIB + margin_mib + (3 * large_requests.LARGEST_MIB if large in loads else 0)
-        for _, each in running:
-            if isinstance(each.exception(), AssertionError):
-                raise each.exception()  # wrong data go before the errors that OVERLOADED excuses
+        failures = [result for _, result in ended if isinstance(result, str)]
+        assert not failures, "\n".join(failures)
+        assert max(peaks) <= MEMORY_MIB + margin_mib
         for load in loads:
-            outcomes = [outcome for name, each in running if name == load.__name__ for outcome in each.result()]
+            outcomes = [outcome for of, result in ended if of is load for outcome in result]
             print(f"{load.__name__}: {len(outcomes)} rounds, {outcomes.count(REFUSED)} refused")
             assert outcomes.count(REFUSED) < len(outcomes) / 2
