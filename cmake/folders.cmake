@@ -59,6 +59,23 @@ function(compile_protocol proto out)
   set(${out} ${stem}.proto.cc PARENT_SCOPE)
 endfunction()
 
+# embed_files(ENDING NAMESPACE): writes the folder's header "…/ENDING_files.h". It has the text of each file x.ENDING
+# below the folder as the constant NAMESPACE::x, without the comment at the file's head and without its last line end.
+function(embed_files ending namespace)
+  file(GLOB_RECURSE files CONFIGURE_DEPENDS *.${ending})
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${files})
+  set(constants "")
+  foreach(file IN LISTS files)
+    file(READ ${file} text)
+    string(REGEX REPLACE "^((--|#)[^\n]*\n)*(.*)\n$" "\\3" text "${text}")
+    cmake_path(GET file STEM name)
+    string(APPEND constants "inline constexpr const char* ${name} = R\"embedded(${text})embedded\";\n")
+  endforeach()
+  file(RELATIVE_PATH folder ${CMAKE_SOURCE_DIR}/src ${CMAKE_CURRENT_SOURCE_DIR})
+  file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/generated/${folder}/${ending}_files.h @ONLY
+       CONTENT "#pragma once\nnamespace @namespace@ {\n@constants@}\n")
+endfunction()
+
 # link_optimised_first(PROGRAM): the linker keeps the first copy of an inline function, which must be an optimised one.
 # For programs that use all folders.
 function(link_optimised_first program)

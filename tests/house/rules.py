@@ -113,7 +113,8 @@ def folder_of(name):
     return "/".join(parts[:2]) if parts[0] in ("engine", "services") else parts[0]
 
 
-GENERATED_HEADERS = {"built.h", "services/keys/lua51_names.h"}
+GENERATED_HEADERS = {"built.h", "services/keys/lua51_names.h", "services/databases/sql_files.h", "services/databases/sh_files.h",
+                     "services/jobs/sh_files.h"}
 
 
 def wrong_includes(tree):

@@ -5,3 +5,5 @@ asterism_folder(databases DEPENDS command LIBRARIES protobuf::libprotobuf-lite $
                            feed/logged_table feed/table_source proxy/ends proxy/tunnels server/instance_group server/link
                            server/postmaster server/primary server/standby server/wal_receiver shards/routing shards/session
                 APART shards)
+embed_files(sql asterism::databases::sql)
+embed_files(sh asterism::databases::script)

@@ -4,3 +4,4 @@ asterism_folder(jobs DEPENDS command LIBRARIES protobuf::libprotobuf-lite PkgCon
                 ${re2_LIBRARIES}
                 COLD cli service simulation planner publisher records/schedule records/schedule_table schedule_keeper
                      tasks/trial)
+embed_files(sh asterism::jobs::script)

@@ -5,32 +5,13 @@
 #include "services/databases/changes/instance_copy.h"
 #include "services/databases/server/own_disk.h"
 #include "services/databases/shards/cluster/shard_setup.h"
+#include "services/databases/sql_files.h"
 
 namespace asterism::databases {
 
 static constexpr Duration drive_pause = 50ms, urge_pause = 200ms, urge_limit = 2s, group_call_limit = 30s;
 /// A step of a move fails when its instance has had no primary for so long, since logins wait meanwhile.
 static constexpr Duration primary_absence_max = 60s;
-
-/// Gives each database the instance's name as a suffix, once: the change's id marks that it was done. The comment on
-/// the node's database names one that a move was copying. The primary has disabled the subscriptions already, unless it
-/// runs an earlier release.
-/// ALTER DATABASE would refuse a database with prepared transactions.
-static constexpr const char* rename_restored = R"sql(
-DO $$ DECLARE old record; suffix text; BEGIN
-  IF EXISTS (SELECT FROM public.known_databases WHERE name = '/{0}') THEN RETURN; END IF;
-  FOR old IN SELECT d.oid, d.datname, shobj_description(own.oid, 'pg_database') AS copied
-      FROM pg_database d JOIN pg_database own ON own.datname = current_database()
-      WHERE d.datname NOT IN ('template0', 'template1', own.datname) ORDER BY length(d.datname) DESC LOOP
-    suffix = CASE WHEN old.datname = old.copied THEN '_incomplete_{1}' ELSE '_{1}' END;
-    UPDATE pg_database SET datname =
-      CASE WHEN octet_length(old.datname || suffix) < 64 THEN old.datname ELSE 'db' || old.oid END || suffix
-    WHERE oid = old.oid;
-  END LOOP;
-  UPDATE pg_subscription SET subenabled = false;
-  DELETE FROM public.known_databases WHERE name <> '/restore {0}';
-  INSERT INTO public.known_databases VALUES ('/{0}');
-END $$)sql";
 
 ChangeDriver::ChangeDriver(const ServiceContext& context, Groups& groups, Overseer& overseer)
     : context_(context), groups_(groups), overseer_(overseer), tasks_(context.executor) {
@@ -176,7 +157,7 @@ Task<Status> ChangeDriver::open(InstanceGroup& group, const Change& change) {
     co_await sleep_for(drive_pause);
   }
   if (!change.has_as_of_us()) co_return Status();
-  const std::string text = fmt::format(rename_restored, change.id(), change.name());
+  const std::string text = fmt::format(sql::rename_restored, change.id(), change.name());
   CO_TRY_STATUS(co_await ask_primary(context_.member, group, text, group_call_limit));
   co_return Status();
 }

@@ -4,6 +4,8 @@
 
 #include <boost/json.hpp>
 
+#include "services/databases/sql_files.h"
+
 namespace asterism::databases::logical {
 
 namespace {
@@ -15,94 +17,6 @@ constexpr const char* settings_sql =
     "SET IntervalStyle = postgres; SET TimeZone = UTC; SET extra_float_digits = 3; SET bytea_output = hex; "
     "SET lc_monetary = 'C'; SET row_security = off; SET statement_timeout = 0; SET lock_timeout = 0; "
     "SET synchronous_commit = on; SET client_min_messages = error;\n";
-
-/// Users' objects have OIDs from 16384 on. CREATE EXTENSION fills an extension's tables. REPLICA IDENTITY FULL finds a
-/// row by its primary key, or else by the equality of all columns, which some types lack.
-constexpr const char* with_relations_sql = R"sql(
-WITH relations AS (
-  SELECT c.oid, nspname, relname, relkind, relpersistence, relowner, relispopulated, relforcerowsecurity,
-    relreplident <> 'n' AND EXISTS (
-      SELECT FROM pg_index WHERE indrelid = c.oid AND indimmediate AND indisvalid AND
-        CASE relreplident WHEN 'i' THEN indisreplident ELSE indisprimary END) OR
-    relreplident = 'f' AND NOT EXISTS (
-      SELECT FROM pg_attribute JOIN pg_type t ON t.oid = atttypid WHERE attrelid = c.oid AND
-        ARRAY[t.oid, typelem, typbasetype] &&
-        '{json, jsonpath, xml, point, line, lseg, box, path, polygon, circle}'::regtype[]::oid[]) AS has_identity
-  FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
-  WHERE c.oid >= 16384 AND relkind IN ('r', 'S', 'm') AND relpersistence <> 't' AND NOT EXISTS (
-    SELECT FROM pg_depend WHERE classid = 'pg_class'::regclass AND objid = c.oid AND deptype = 'e')),
-tables AS (SELECT * FROM relations WHERE relkind = 'r'))sql";
-
-/// Of rows (cause, subject, remedy).
-constexpr const char* obstacle_lines_sql = R"sql({}
-SELECT string_agg(line, E'\n' ORDER BY line) FROM (
-  SELECT concat('- ', cause, ': ' || nullif(array_to_string((array_agg(subject ORDER BY subject))[1:10], ', '), ''),
-    CASE WHEN count(*) > 10 THEN format(' and %s more', count(*) - 10) END, '. ', remedy, '.') AS line
-  FROM ({}) obstacles (cause, subject, remedy) GROUP BY cause, remedy) lines)sql";
-
-/// Two tables are copied at a time, each with a slot and a sender of its own.
-constexpr const char* server_obstacles_sql = R"sql(
-SELECT 'wal_level is ' || setting, NULL, 'Set it to logical, and restart the server'
-FROM pg_settings WHERE name = 'wal_level' AND setting <> 'logical'
-UNION ALL SELECT 'The server is a standby', NULL, 'Name its primary' WHERE pg_is_in_recovery()
-UNION ALL SELECT 'Fewer than 3 replication slots are free', NULL, 'Raise max_replication_slots'
-WHERE current_setting('max_replication_slots')::int - (SELECT count(*) FROM pg_replication_slots) < 3
-UNION ALL SELECT 'Fewer than 3 WAL senders are free', NULL, 'Raise max_wal_senders'
-WHERE current_setting('max_wal_senders')::int - (SELECT count(*) FROM pg_stat_replication) < 3
-UNION ALL SELECT 'The role may not replicate', NULL, format('Run ALTER ROLE %I REPLICATION', current_user)
-WHERE NOT EXISTS (SELECT FROM pg_roles WHERE rolname = current_user AND (rolsuper OR rolreplication) OR
-  rolname = 'rds_replication' AND pg_has_role(oid, 'MEMBER'))
-UNION ALL SELECT 'The role may not create a publication', NULL, 'Grant it CREATE on the database'
-WHERE NOT has_database_privilege((SELECT oid FROM pg_database WHERE datname = current_database()), 'CREATE')
-UNION ALL SELECT 'statement_timeout would end the copy of a table', NULL,
-  format('Run ALTER ROLE %I SET statement_timeout = 0', current_user)
-FROM pg_settings WHERE name = 'statement_timeout' AND reset_val <> '0'
-UNION ALL SELECT 'The role does not own', oid::regclass::text, 'Log in as the owner, a member of it, or a superuser'
-FROM tables WHERE NOT pg_has_role(relowner, 'USAGE')
-UNION ALL SELECT 'The role may not read', oid::regclass::text, 'Grant it SELECT, and USAGE on the schema'
-FROM relations
-WHERE relkind <> 'm' AND NOT (has_table_privilege(oid, 'SELECT') AND has_schema_privilege(nspname, 'USAGE'))
-UNION ALL SELECT 'Row security hides rows of', oid::regclass::text, format('Run ALTER ROLE %I BYPASSRLS', current_user)
-FROM tables WHERE row_security_active(oid)
-)sql";
-
-constexpr const char* content_obstacles_sql = R"sql(
-SELECT 'Large objects are not replicated', oid::text, 'Keep their data in columns of the type bytea'
-FROM pg_largeobject_metadata
-UNION ALL SELECT 'Unlogged tables are not replicated', oid::regclass::text, 'Run ALTER TABLE ... SET LOGGED'
-FROM tables WHERE relpersistence = 'u'
-UNION ALL SELECT 'Tables without a usable replica identity have had an UPDATE or DELETE', oid::regclass::text,
-  'Add a primary key, or run ALTER TABLE ... REPLICA IDENTITY FULL if all columns have an equality, which json lacks'
-FROM tables WHERE NOT has_identity AND pg_stat_get_tuples_updated(oid) + pg_stat_get_tuples_deleted(oid) > 0
-UNION ALL SELECT 'Triggers would fire again in the copy', format('%I on %s', tgname, tgrelid::regclass),
-  'Run ALTER TABLE ... ENABLE TRIGGER, without ALWAYS or REPLICA'
-FROM pg_trigger WHERE tgenabled IN ('A', 'R') AND tgrelid IN (SELECT oid FROM tables)
-UNION ALL SELECT 'Subscriptions write to the database', subname::text, 'Drop them, and create them again in the copy'
-FROM pg_subscription WHERE subdbid = (SELECT oid FROM pg_database WHERE datname = current_database())
-UNION ALL SELECT 'Rows that were added to tables of extensions are not replicated', config::regclass::text,
-  'Delete them, and insert them again in the copy'
-FROM pg_extension, unnest(extconfig, extcondition) AS configs (config, condition)
-WHERE CASE WHEN config IN (SELECT oid FROM pg_class WHERE relkind = 'r') THEN
-  query_to_xml(format('SELECT 1 AS n FROM %s %s LIMIT 1', config::regclass, condition), false, true, '')::text <> '' END
-)sql";
-
-/// A row's xmin changes with each update. TRUNCATE and VACUUM also update pg_class and pg_index, so of those the
-/// columns count.
-constexpr const char* fingerprint_sql = R"sql(
-WITH spaces AS (SELECT oid FROM pg_namespace WHERE nspname !~ '^pg_(toast|temp_)'),
-relations AS (SELECT oid FROM pg_class WHERE oid >= 16384 AND relnamespace IN (TABLE spaces)),
-publications AS (SELECT oid FROM pg_publication WHERE pubname !~ '^asterism_(import|move)_'),
-own AS (SELECT * FROM pg_database WHERE datname = current_database())
-SELECT concat(count(*), ' ', sum(hashtextextended(part, 0))) FROM (
-  SELECT (oid, relname, relnamespace, relowner, relacl, reloptions, relpersistence, relreplident, relrowsecurity,
-    relforcerowsecurity, relam, reloftype, (SELECT reloptions FROM pg_class WHERE oid = c.reltoastrelid))::text
-    FROM pg_class c WHERE oid IN (TABLE relations)
-  UNION ALL SELECT (indexrelid, indisvalid, indisreplident, indisclustered)::text
-    FROM pg_index WHERE indrelid IN (TABLE relations)
-  UNION ALL SELECT (oid, datdba, datacl, datconnlimit, datistemplate, shobj_description(oid, 'pg_database'))::text
-    FROM own
-  UNION ALL SELECT mapping::text FROM pg_user_mappings mapping
-  {}) parts (part))sql";
 
 /// The catalogs whose xmin counts, each with a condition that leaves out temporary objects.
 constexpr std::string_view fingerprinted_catalogs[] = {"pg_namespace WHERE oid IN (TABLE spaces)",
@@ -148,128 +62,9 @@ constexpr std::string_view fingerprinted_catalogs[] = {"pg_namespace WHERE oid I
                                                        "pg_ts_parser",
                                                        "pg_ts_template"};
 
-/// For a superuser of version 15 or later.
-constexpr const char* fingerprinted_roles_sql = R"sql(
-  UNION ALL SELECT role::text FROM pg_authid role WHERE rolname !~ '^asterism/'
-  UNION ALL SELECT membership::text FROM pg_auth_members membership
-  UNION ALL SELECT xmin::text FROM pg_db_role_setting WHERE setdatabase = 0 AND setrole::regrole::text !~ '^"asterism/'
-  UNION ALL SELECT xmin::text FROM pg_publication_namespace)sql";
-
-constexpr const char* list_relations_sql = R"sql(
-SELECT coalesce(json_agg(ARRAY[relkind::text, nspname::text, relname::text, pg_table_size(oid)::text,
-    has_identity::text, relforcerowsecurity::text] || ARRAY(SELECT attname::text FROM pg_attribute
-      WHERE attrelid = oid AND attnum > 0 AND NOT attisdropped AND attgenerated = '') ORDER BY oid), '[]')
-FROM relations WHERE relispopulated)sql";
-
-constexpr const char* drop_slots_sql = R"sql(
-DO $$ DECLARE slot record; BEGIN
-  PERFORM pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = '{0}' AND pid <> pg_backend_pid();
-  FOR slot IN SELECT slot_name FROM {1} LOOP
-    BEGIN
-      PERFORM pg_drop_replication_slot(slot.slot_name);
-    EXCEPTION WHEN object_in_use OR undefined_object THEN END;
-  END LOOP;
-END $$;
-SELECT count(*) FROM {1})sql";
-
-constexpr const char* own_slots_sql = R"sql(pg_replication_slots WHERE slot_name = '{0}' OR
-  slot_name LIKE (SELECT obj_description(oid, 'pg_publication') FROM pg_publication WHERE pubname = '{0}'))sql";
-
-/// A bare ANALYZE would log a warning for each catalog.
-constexpr const char* analyze_sql = R"sql(
-DO $$ DECLARE name regclass; BEGIN
-  FOR name IN SELECT oid FROM pg_class WHERE oid >= 16384 AND relkind IN ('r', 'p') AND NOT relispartition AND
-      pg_has_role(relowner, 'USAGE') LOOP
-    EXECUTE 'ANALYZE ' || name;
-  END LOOP;
-END $$)sql";
-
 constexpr const char* digest_sql =
     "SELECT concat(count(*), ' ', sum(('x' || left(md5(convert_to(ROW({})::text, CASE getdatabaseencoding() "
     "WHEN 'SQL_ASCII' THEN 'SQL_ASCII' ELSE 'UTF8' END)), 16))::bit(64)::bigint)) FROM ONLY {}";
-
-/// A view that reads another, which is not filled yet, waits for the next round.
-constexpr const char* refresh_views_sql = R"sql(
-DECLARE waiting text[] = ARRAY[{}]::text[]; before int; name text; BEGIN
-  WHILE cardinality(waiting) > 0 LOOP
-    before = cardinality(waiting);
-    FOREACH name IN ARRAY waiting LOOP
-      BEGIN
-        EXECUTE 'REFRESH MATERIALIZED VIEW ' || name;
-        waiting = array_remove(waiting, name);
-      EXCEPTION WHEN object_not_in_prerequisite_state THEN END;
-    END LOOP;
-    IF cardinality(waiting) = before THEN EXECUTE 'REFRESH MATERIALIZED VIEW ' || waiting[1]; END IF;
-  END LOOP;
-END)sql";
-
-/// The workers run the database's triggers and functions as the subscription's owner. So that is a role of its own,
-/// which is a superuser only within this transaction. An owner could still point the subscription at the server's own
-/// socket, which the event trigger forbids.
-constexpr const char* create_subscription_sql = R"sql(
-DECLARE object text; BEGIN
-  IF EXISTS (SELECT FROM pg_subscription WHERE subname = '{0}') THEN RETURN; END IF;
-  EXECUTE format('CREATE SUBSCRIPTION {0} CONNECTION %L PUBLICATION {0}, {0}_inserts WITH (create_slot = false, '
-    'enabled = false, disable_on_error, streaming = off, synchronous_commit = {2}%s)', {1},
-    CASE WHEN current_setting('server_version_num')::int >= 160000
-      THEN ', run_as_owner, password_required = false' END);
-  CREATE ROLE "asterism/{0}" LOGIN SUPERUSER BYPASSRLS;
-  ALTER SUBSCRIPTION {0} OWNER TO "asterism/{0}";
-  ALTER ROLE "asterism/{0}" NOSUPERUSER;
-  ALTER ROLE "asterism/{0}" SET default_transaction_read_only = off;
-  ALTER ROLE "asterism/{0}" SET lock_timeout = 0;
-  ALTER ROLE "asterism/{0}" SET role = none;
-  FOR object IN SELECT format('CONNECT ON DATABASE %I', current_database())
-      UNION ALL SELECT 'USAGE ON SCHEMA ' || oid::regnamespace FROM pg_namespace WHERE nspname !~ '^pg_'
-      UNION ALL SELECT 'SELECT, INSERT, UPDATE, DELETE, TRUNCATE ON ' || srrelid::regclass FROM pg_subscription_rel
-      UNION ALL SELECT 'EXECUTE ON ROUTINE ' || oid::regprocedure FROM pg_proc
-        WHERE oid >= 16384 AND proacl IS NOT NULL AND NOT prosecdef AND
-          prolang IN (SELECT oid FROM pg_language WHERE lanpltrusted) LOOP
-    EXECUTE format('GRANT %s TO "asterism/{0}"', object);
-  END LOOP;
-  CREATE SCHEMA {0};
-  CREATE FUNCTION {0}.guard() RETURNS event_trigger LANGUAGE plpgsql SET search_path = pg_catalog AS $$ BEGIN
-    IF session_user <> 'asterism/node' THEN
-      RAISE insufficient_privilege USING MESSAGE = 'only the cluster changes this subscription';
-    END IF;
-  END $$;
-  CREATE EVENT TRIGGER {0} ON ddl_command_start WHEN TAG IN ('ALTER SUBSCRIPTION', 'DROP SUBSCRIPTION')
-    EXECUTE FUNCTION {0}.guard();
-  ALTER EVENT TRIGGER {0} ENABLE ALWAYS;
-END)sql";
-
-/// The slots' names have the identifier without a sign.
-constexpr const char* table_slots_sql = R"sql(
-SELECT format('pg\_%s\_sync\_%%\_%s', oid, (system_identifier + 18446744073709551616) % 18446744073709551616)
-FROM pg_subscription, pg_control_system() WHERE subname = '{}')sql";
-
-constexpr const char* show_subscription_sql = R"sql(
-SELECT to_json(ARRAY[subenabled::text,
-  EXISTS (SELECT FROM pg_stat_subscription WHERE subid = s.oid AND relid IS NULL AND received_lsn IS NOT NULL)::text,
-  (SELECT count(*) FROM pg_subscription_rel WHERE srsubid = s.oid)::text,
-  (SELECT count(*) FROM pg_subscription_rel WHERE srsubid = s.oid AND srsubstate = 'r')::text,
-  pg_database_size(subdbid)::text,
-  concat((SELECT remote_lsn FROM pg_replication_origin_status WHERE external_id = 'pg_' || s.oid)),
-  extract(epoch FROM pg_postmaster_start_time())::text])
-FROM pg_subscription s WHERE subname = '{}')sql";
-
-constexpr const char* find_subscription_sql = R"sql(
-SELECT subname FROM pg_subscription JOIN pg_database d ON d.oid = subdbid
-WHERE datname = {} AND subname ~ '^asterism_(import|move)_[0-9a-f]+$')sql";
-
-/// Without a slot's name, DROP SUBSCRIPTION does not need the source.
-constexpr const char* drop_subscriptions_sql = R"sql(
-DO $do$ DECLARE name text; BEGIN
-  FOR name IN {} LOOP
-    EXECUTE format('ALTER SUBSCRIPTION %1$s DISABLE; ALTER SUBSCRIPTION %1$s SET (slot_name = NONE); '
-      'DROP SUBSCRIPTION %1$s; DROP SCHEMA %1$s CASCADE; DROP OWNED BY "asterism/%1$s" CASCADE', name);
-    BEGIN
-      EXECUTE format('DROP ROLE "asterism/%s"', name);
-    EXCEPTION WHEN dependent_objects_still_exist THEN
-      EXECUTE format('ALTER ROLE "asterism/%s" NOLOGIN NOBYPASSRLS', name);
-    END;
-  END LOOP;
-END $do$)sql";
 
 Result<TextRow> texts_in(const boost::json::value& array, size_t count_min) {
   const auto malformed = fail(ErrorCode::corrupt, "PostgreSQL's answer is malformed");
@@ -361,18 +156,20 @@ Result<SubscriptionState> SubscriptionState::parse(std::string_view answer) {
 
 std::string session_settings(std::string_view name) { return fmt::format(settings_sql, name); }
 
-std::string server_obstacles() { return fmt::format(obstacle_lines_sql, with_relations_sql, server_obstacles_sql); }
+std::string server_obstacles() { return fmt::format(sql::obstacle_lines, sql::with_relations, sql::server_obstacles); }
 
-std::string content_obstacles() { return fmt::format(obstacle_lines_sql, with_relations_sql, content_obstacles_sql); }
-
-std::string schema_fingerprint(bool with_roles) {
-  std::string parts = with_roles ? fingerprinted_roles_sql : "";
-  for (const std::string_view catalog : fingerprinted_catalogs)
-    parts += fmt::format("\n  UNION ALL SELECT xmin::text FROM {}", catalog);
-  return fmt::format(fingerprint_sql, parts);
+std::string content_obstacles() {
+  return fmt::format(sql::obstacle_lines, sql::with_relations, sql::content_obstacles);
 }
 
-std::string list_relations() { return std::string(with_relations_sql) + list_relations_sql; }
+std::string schema_fingerprint(bool with_roles) {
+  std::string parts = with_roles ? sql::fingerprinted_roles : "";
+  for (const std::string_view catalog : fingerprinted_catalogs)
+    parts += fmt::format("\n  UNION ALL SELECT xmin::text FROM {}", catalog);
+  return fmt::format(sql::fingerprint, parts);
+}
+
+std::string list_relations() { return std::string(sql::with_relations) + sql::list_relations; }
 
 /// PostgreSQL refuses an UPDATE or DELETE that it would have to publish without a replica identity.
 std::string publish(std::string_view name, std::span<const Table> tables) {
@@ -416,14 +213,14 @@ std::string read_sequences(std::span<const std::string> sequences) {
 }
 
 std::string drop_slots(std::string_view name) {
-  return fmt::format(drop_slots_sql, name, fmt::format(own_slots_sql, name));
+  return fmt::format(sql::drop_slots, name, fmt::format(sql::own_slots, name));
 }
 
 std::string unpublish(std::string_view name) {
   return fmt::format("DROP PUBLICATION IF EXISTS {0}, {0}_inserts", name);
 }
 
-std::string analyze_tables() { return analyze_sql; }
+std::string analyze_tables() { return sql::analyze_tables; }
 
 std::string digest_tables(std::span<const Table> tables) {
   std::vector<std::string> queries;
@@ -454,24 +251,24 @@ std::string set_sequences(std::span<const std::string> sequences, const TextRow&
 std::string refresh_views(std::span<const std::string> views) {
   std::vector<std::string> names;
   for (const std::string& view : views) names.push_back(in_quotes(view, '\''));
-  return "SET row_security = on; DO " + in_quotes(fmt::format(refresh_views_sql, fmt::join(names, ", ")), '\'');
+  return "SET row_security = on; DO " + in_quotes(fmt::format(sql::refresh_views, fmt::join(names, ", ")), '\'');
 }
 
 std::string subscription_sql(SubscriptionStep step, const Subscription& subscription) {
   // The database's own event triggers must not take this for its DDL.
   const std::string unseen = "SET session_replication_role = replica; ";
   const std::string& name = subscription.name;
-  if (step == SubscriptionStep::show) return fmt::format(show_subscription_sql, name);
+  if (step == SubscriptionStep::show) return fmt::format(sql::show_subscription, name);
   if (step == SubscriptionStep::enable) return fmt::format("{}ALTER SUBSCRIPTION {} ENABLE", unseen, name);
   if (step == SubscriptionStep::drop)
-    return unseen + fmt::format(drop_subscriptions_sql, fmt::format(find_subscription_sql, "current_database()"));
-  const std::string block = fmt::format(create_subscription_sql, name, in_quotes(subscription.source, '\''),
+    return unseen + fmt::format(sql::drop_subscriptions, fmt::format(sql::find_subscription, "current_database()"));
+  const std::string block = fmt::format(sql::create_subscription, name, in_quotes(subscription.source, '\''),
                                         subscription.is_synchronous ? "on" : "off");
-  return fmt::format("{}DO {}; {}", unseen, in_quotes(block, '\''), fmt::format(table_slots_sql, name));
+  return fmt::format("{}DO {}; {}", unseen, in_quotes(block, '\''), fmt::format(sql::table_slots, name));
 }
 
 std::string find_subscription(std::string_view database) {
-  return fmt::format(find_subscription_sql, in_quotes(database, '\''));
+  return fmt::format(sql::find_subscription, in_quotes(database, '\''));
 }
 
 }  // namespace asterism::databases::logical

@@ -6,21 +6,9 @@
 
 #include "front/command/ask_nodes.h"
 #include "front/command/run_task.h"
+#include "services/databases/sql_files.h"
 
 namespace asterism::databases {
-
-/// A varchar is a text, because char(n) compares in another way there. PostgreSQL keeps some names for its own columns.
-static constexpr const char* attached_relations = R"sql(
-SELECT nspname, relname,
-       string_agg(quote_ident(attname || CASE WHEN attname IN ('tableoid', 'xmin', 'xmax', 'cmin', 'cmax', 'ctid')
-                                              THEN '_' ELSE '' END) || ' ' ||
-                  CASE WHEN atttypid = 'varchar'::regtype THEN 'text' ELSE format_type(atttypid, atttypmod) END ||
-                  ' OPTIONS (column_name ' || quote_literal(attname) || ')' ||
-                  CASE attcollation WHEN 0 THEN '' ELSE ' COLLATE asterism_foreign.bytes' END, ', ' ORDER BY attnum)
-FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = relnamespace
-     JOIN pg_catalog.pg_attribute ON attrelid = c.oid
-WHERE relkind <> 'i' AND nspname NOT IN ('pg_catalog', 'information_schema')
-GROUP BY nspname, relname)sql";
 
 Status describe_attachment(RealCore& core, const std::string& data, boost::json::object& body) {
   constexpr uint64_t relations_max = 100'000;
@@ -37,8 +25,9 @@ Status describe_attachment(RealCore& core, const std::string& data, boost::json:
 
   TRY(RouteClient client,
       RouteClient::open(core, data, {.absent = "this cluster has no SQL views", .stopped = no_node_runs(data)}));
-  const RouteCall call{
-      .path = "/streams/query", .body = {{"sql", attached_relations}, {"rows", relations_max}}, .repeatable = true};
+  const RouteCall call{.path = "/streams/query",
+                       .body = {{"sql", sql::attached_relations}, {"rows", relations_max}},
+                       .repeatable = true};
   TRY(const boost::json::object answer, *run_task(core, client.call(call)));
   const boost::json::array& results = array_member(answer, "results");
   if (results.size() != 1 || results[0].at("truncated") == true)

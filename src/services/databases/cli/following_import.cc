@@ -9,6 +9,7 @@
 #include "front/command/output.h"
 #include "front/command/run_task.h"
 #include "services/databases/changes/source_passwords.h"
+#include "services/databases/sql_files.h"
 
 namespace asterism::databases {
 
@@ -23,12 +24,6 @@ constexpr Duration following_json_every = 1s, following_line_every = 5s;
 
 /// psql's variables have what libpq has found in the environment and in service files.
 constexpr const char* own_connection_sql = "SELECT to_json(ARRAY[:'HOST', :'PORT', :'DBNAME', :'USER']::text[])";
-
-constexpr const char* other_imports_sql = R"sql(
-SELECT string_agg(name, ' ') FROM (
-  SELECT slot_name::text FROM pg_replication_slots WHERE database = current_database()
-  UNION SELECT pubname::text FROM pg_publication) names (name)
-WHERE name ~ '^asterism_import_[0-9a-f]+$')sql";
 
 std::string release_advice(std::string_view name) {
   return fmt::format("SELECT pg_drop_replication_slot('{}'); {};", name, logical::unpublish(name));
@@ -127,7 +122,7 @@ Task<Status> FollowingImport::describe_source() {
 }
 
 Task<Status> FollowingImport::warn_of_leftovers() {
-  CO_TRY(const Bytes names, co_await ask(source_, other_imports_sql));
+  CO_TRY(const Bytes names, co_await ask(source_, sql::other_imports));
   for (const auto word : std::views::split(names, ' ')) {
     const std::string_view name(word);
     print_error(

@@ -1,6 +1,7 @@
 #include "services/databases/cli/sharded_dump.h"
 
 #include "services/databases/changes/logical_sql.h"
+#include "services/databases/sql_files.h"
 
 namespace asterism::databases {
 
@@ -9,24 +10,6 @@ namespace {
 constexpr const char* list_shard_instances = "SELECT json_agg(instance ORDER BY number) FROM pg_shards.map";
 constexpr const char* list_prepared_nonces =
     R"(SELECT string_agg(split_part(gid, ':', 4) || ',', '') FROM pg_prepared_xacts WHERE gid ~ '^asterism:[0-9:]+$')";
-
-constexpr const char* undo_division = R"sql(SELECT string_agg(statement, E'\n') || E'\n' FROM (
-  SELECT format('ALTER TABLE %s DROP CONSTRAINT asterism_shard;', conrelid::regclass) FROM pg_constraint
-  WHERE conname = 'asterism_shard' AND conislocal UNION ALL
-  SELECT format('ALTER SEQUENCE %s %s;', seqrelid::regclass,
-                CASE WHEN top < 2 ^ 53 THEN 'MAXVALUE ' || top ELSE 'NO MAXVALUE' END)
-  FROM pg_shards.sequences JOIN pg_sequence ON seqrelid = sequence) statements (statement))sql";
-
-/// Of pg_dump, for the rows of distributed tables.
-constexpr const char* list_row_options = R"sql(SELECT to_json(ARRAY(
-  SELECT '--table=' || relation::regclass FROM pg_shards.tables WHERE key IS NOT NULL UNION ALL
-  SELECT '--exclude-table-data=' || oid::regclass FROM pg_class WHERE relkind = 'S' AND relpersistence <> 't')))sql";
-
-constexpr const char* raise_sequences = R"sql(SELECT string_agg(format(
-    E'DO %L;\n', format('BEGIN PERFORM pg_catalog.setval(%1$L, greatest(last_value, %2$s)) FROM %1$s; END',
-                        name, value)), '')
-  FROM (SELECT seqrelid::regclass AS name, pg_sequence_last_value(seqrelid) AS value
-        FROM pg_shards.sequences JOIN pg_sequence ON seqrelid = sequence OFFSET 0) drawn WHERE value IS NOT NULL)sql";
 
 Task<Result<TextRow>> ask_texts(Psql& session, std::string query) {
   CO_TRY(const Bytes answer, co_await session.ask(std::move(query)));
@@ -96,14 +79,14 @@ Task<Status> ShardedDump::take_snapshots() {
 }
 
 Task<Status> ShardedDump::list_parts() {
-  CO_TRY(const Bytes undoing, co_await sessions_[0]->ask(undo_division));
+  CO_TRY(const Bytes undoing, co_await sessions_[0]->ask(sql::undo_division));
   parts_ = {{.options = {"--section=pre-data"}}, {.text = undoing + '\n'}, {.options = {"--section=data"}}};
   for (size_t shard = 1; shard < instances_.size(); ++shard) {
-    CO_TRY(TextRow options, co_await ask_texts(*sessions_[shard], list_row_options));
+    CO_TRY(TextRow options, co_await ask_texts(*sessions_[shard], sql::list_row_options));
     // Without a table's name pg_dump would take all.
     if (options.empty() || !options[0].starts_with("--table=")) break;
     options.emplace_back("--section=data");
-    CO_TRY(const Bytes raising, co_await sessions_[shard]->ask(raise_sequences));
+    CO_TRY(const Bytes raising, co_await sessions_[shard]->ask(sql::raise_sequences));
     parts_.insert(parts_.end(), {{.shard = shard, .options = std::move(options)}, {.text = raising + '\n'}});
   }
   parts_.push_back({.options = {"--section=post-data"}});

@@ -20,6 +20,7 @@
 #include "services/databases/cli/sharded_dump.h"
 #include "services/databases/protocol/messages.h"
 #include "services/databases/server/scripts.h"
+#include "services/databases/sh_files.h"
 
 namespace asterism::databases {
 
@@ -29,12 +30,6 @@ namespace {
 constexpr Duration transfer_connect_limit = 70s, transfer_route_patience = 60s;
 /// Without a terminal.
 constexpr Duration first_progress_line = 1s, progress_line_every = 5s;
-
-/// Prints the dump $2 as a script, with the pg_restore $1. gzip passes on what is not compressed.
-constexpr const char* print_dump = R"sh(
-if [ -d "$2" ] || head -c 5 "$2" | grep -Eqa '^(PGDMP|toc\.d)'; then exec "$1" --no-owner --file=- "$2"; fi
-exec gzip --decompress --force --stdout "$2"
-)sh";
 
 struct TransferOptions {
   std::string data = default_data_folder;
@@ -200,7 +195,7 @@ class Transfer {
   Result<std::unique_ptr<Tool>> open_source() {
     if (server_) return dump_as_script(*server_);
     TRY(const std::string path, absolute_path(options_.outside));
-    return programs_->start({"/bin/sh", "-c", print_dump, "sh", programs_->path_of("pg_restore"), path});
+    return programs_->start({"/bin/sh", "-c", script::print_dump, "sh", programs_->path_of("pg_restore"), path});
   }
 
   Task<Status> fill_draft(std::string draft) {

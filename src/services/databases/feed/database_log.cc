@@ -9,6 +9,7 @@
 #include "services/databases/feed/log_slot.h"
 #include "services/databases/feed/log_stream.h"
 #include "services/databases/feed/sharded_table.h"
+#include "services/databases/sql_files.h"
 
 namespace asterism::databases {
 
@@ -16,15 +17,6 @@ namespace {
 
 constexpr size_t parsed_lines_per_turn = 256, other_tables_max = 10'000;
 constexpr Duration log_again_after = 1s;
-
-/// The first row has the snapshot and whether the slot is there, and each further one the version of a table.
-constexpr const char* prepare_log_check = R"sql(
-SET jit = off; SET plan_cache_mode = force_generic_plan; SET enable_seqscan = off;
-PREPARE check_log (text, text[]) AS SELECT value, has_slot FROM (
-  SELECT pg_current_snapshot()::text, 0::bigint,
-    EXISTS (SELECT FROM pg_get_replication_slots() WHERE slot_name = $1 AND restart_lsn IS NOT NULL)
-  UNION ALL SELECT {}, place, true FROM unnest($2) WITH ORDINALITY tables (oids, place)
-) answer (value, place, has_slot) ORDER BY place)sql";
 
 /// WAL without a commit behind it may stay unwritten for seconds. Taking a transaction id brings such a commit about.
 constexpr const char* mark_log_query =
@@ -43,7 +35,8 @@ class DatabaseLog final : public ChangeLog {
     CO_TRY(copy_, co_await copy_log_slot(*unstarted_, origin_, context_.random.next()));
     CO_TRY(asking_,
            co_await gateway_.log_in({.database = shard_.database, .instance = shard_.instance, .decodes = true}));
-    CO_TRY_STATUS(co_await asking_->query(fmt::format(fmt::runtime(prepare_log_check), version_sql("oids::oid[]"))));
+    CO_TRY_STATUS(
+        co_await asking_->query(fmt::format(fmt::runtime(sql::prepare_log_check), version_sql("oids::oid[]"))));
     co_return Status();
   }
 

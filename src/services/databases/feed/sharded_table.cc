@@ -1,16 +1,10 @@
 #include "services/databases/feed/sharded_table.h"
 
+#include "services/databases/sql_files.h"
+
 namespace asterism::databases {
 
 namespace {
-
-/// For each shard its instance, the table's kind, and the condition that leaves out the rows that a split has moved.
-constexpr const char* table_shards_query = R"sql(
-SELECT instance, CASE WHEN key IS NOT NULL THEN 'distributed' WHEN relation IS NOT NULL THEN 'reference'
-  ELSE 'local' END,
-  CASE WHEN is_hiding THEN pg_shards.key_test(t, modulus, remainder, 't.') END
-FROM pg_shards.map LEFT JOIN pg_shards.tables t ON relation = pg_catalog.to_regclass({})
-ORDER BY number -- table_shards)sql";
 
 class UnitedSource final : public FeedSource {
  public:
@@ -52,7 +46,7 @@ class UnitedSource final : public FeedSource {
 Task<Result<std::vector<TextRow>>> find_table_shards(SessionPool& first_shard, std::string table) {
   std::vector<TextRow> shards;
   CO_TRY_STATUS(co_await first_shard.use([&](Link& link) -> Task<Result<bool>> {
-    CO_TRY(shards, co_await link.query_rows(fmt::format(fmt::runtime(table_shards_query), in_quotes(table, '\''))));
+    CO_TRY(shards, co_await link.query_rows(fmt::format(fmt::runtime(sql::table_shards), in_quotes(table, '\''))));
     co_return true;
   }));
   const bool is_whole =

@@ -2,6 +2,7 @@
 
 #include "engine/runtime/timeout.h"
 #include "services/databases/server/own_disk.h"
+#include "services/databases/sql_files.h"
 
 namespace asterism::databases {
 
@@ -9,22 +10,6 @@ static constexpr Duration cancel_limit = 1s, freeing_pause = 2s, shrinking_look_
 /// Until all nodes have compacted what was dropped, and have been asked again.
 static constexpr Duration reclaim_time = 6s;
 static constexpr uint64_t growth_bytes_min = 1 << 20, checkpoint_bytes_min = 4 << 20;
-
-/// Yields the statements and the WAL's end. One that has survived an earlier cancellation loses its session if the disk
-/// is critical, or if it runs while the WAL passes `tolerated_end`.
-static constexpr const char* cancel_growing = R"sql(
-SELECT string_agg(statement, ' '), pg_current_wal_insert_lsn() FROM (
-  SELECT pid, pid || '/' || extract(epoch FROM query_start) AS statement, wait_event_type FROM pg_stat_activity
-  WHERE state IN ('active', 'fastpath function call') AND wait_event IS DISTINCT FROM 'SyncRep'
-    AND backend_type IN ('client backend', 'autovacuum worker', 'logical replication worker')
-    AND (usename, application_name) IS DISTINCT FROM (current_user, current_user::text)
-    AND (query !~* '\m(drop|truncate)\M' OR query ~* '\m(insert|update|merge|copy|create|select|do|call)\M')
-    AND (backend_xid IS NOT NULL OR backend_type = 'autovacuum worker' OR {is_critical} AND (
-      {wal_grows} OR EXISTS (SELECT FROM pg_ls_tmpdir() WHERE starts_with(name, 'pgsql_tmp' || pid || '.'))))
-  OFFSET 0) growing
-WHERE CASE WHEN statement = ANY (string_to_array({earlier}, ' ')) AND ({is_critical} OR
-    wait_event_type IS DISTINCT FROM 'Client' AND pg_current_wal_insert_lsn() - '0/0' > {tolerated_end})
-  THEN pg_terminate_backend(pid) ELSE pg_cancel_backend(pid) END)sql";
 
 void DiskGuard::start() {
   server_.set_thrift({});
@@ -101,7 +86,7 @@ Task<Status> DiskGuard::stop_growth() {
   const bool is_first = cancelled_.wal_end == 0;
   const bool is_critical = deciding_.is(Fullness::critical);
   const std::string text = fmt::format(
-      cancel_growing, fmt::arg("is_critical", is_critical), fmt::arg("wal_grows", wal_grows && !is_first),
+      sql::cancel_growing, fmt::arg("is_critical", is_critical), fmt::arg("wal_grows", wal_grows && !is_first),
       fmt::arg("earlier", in_quotes(cancelled_.statements, '\'')), fmt::arg("tolerated_end", cancelled_.tolerated_end));
   std::unique_ptr<Link> link = std::move(cancelled_.link);
   if (!link) {

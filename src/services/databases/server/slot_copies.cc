@@ -6,6 +6,7 @@
 #include "engine/runtime/timeout.h"
 #include "services/databases/defects.h"
 #include "services/databases/server/scripts.h"
+#include "services/databases/sql_files.h"
 
 namespace asterism::databases {
 
@@ -15,9 +16,6 @@ static constexpr Duration copies_look_pause = 1s, copies_retry_pause = 100ms;
 static constexpr Duration reload_wait = 5s;
 /// Each advance decodes all WAL since the oldest open transaction. The pause after it is so many times as long.
 static constexpr int advance_pause_factor = 10;
-
-static constexpr const char* list_copies = R"sql(
-SELECT slot_name, database FROM pg_replication_slots WHERE slot_type = 'logical' AND restart_lsn IS NOT NULL)sql";
 
 static Error reload_for(const Slot& slot) {
   return {ErrorCode::wrong_epoch, fmt::format("it loads the replication slot {}", slot.name())};
@@ -72,7 +70,7 @@ Task<Result<SlotCopies::Databases>> SlotCopies::compare() {
   stored_version_ = group_.known().slots_version();
   Databases databases;
   if (copies_.empty()) co_return databases;
-  CO_TRY(const std::vector<TextRow> rows, co_await catalog_.ask_rows(list_copies));
+  CO_TRY(const std::vector<TextRow> rows, co_await catalog_.ask_rows(sql::list_copies));
   for (const TextRow& row : rows) databases[row.front()] = row.back();
   std::vector<std::string> useless;
   for (const auto& [name, copy] : copies_) {
@@ -170,7 +168,7 @@ Task<Status> SlotCopies::finish() {
   // An advance that follow() has begun may still run.
   CO_TRY_STATUS(co_await catalog_.ask(
       "SELECT pg_terminate_backend(active_pid, 5000) FROM pg_replication_slots WHERE slot_type = 'logical'", 0));
-  CO_TRY(const std::vector<TextRow> rows, co_await catalog_.ask_rows(list_copies));
+  CO_TRY(const std::vector<TextRow> rows, co_await catalog_.ask_rows(sql::list_copies));
   for (const TextRow& row : rows) {
     const std::string &name = row.front(), &database = row.back();
     const Slot* const slot = find_slot(stored_, name);

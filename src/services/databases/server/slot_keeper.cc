@@ -2,6 +2,7 @@
 
 #include "engine/runtime/timeout.h"
 #include "services/databases/defects.h"
+#include "services/databases/sql_files.h"
 
 namespace asterism::databases {
 
@@ -56,7 +57,7 @@ Task<Status> SlotKeeper::save() {
 /// A reading whose slots keep their rows of the catalog, even when the server's own slots advance.
 Task<Result<SlotReading>> SlotKeeper::read_protected() {
   for (;; co_await sleep_for(slots_reread_pause)) {
-    CO_TRY(const std::vector<TextRow> rows, co_await ask(read_slots_sql));
+    CO_TRY(const std::vector<TextRow> rows, co_await ask(sql::read_slots));
     CO_TRY(SlotReading reading, SlotReading::parse(rows));
     const auto covers = [&](uint64_t xmin) { return xmin != 0 && xmin <= reading.needed_xmin; };
     const bool is_protected = reading.needed_xmin == 0 || (covers(reading.held_xmin) && covers(requested_xmin_));

@@ -5,32 +5,11 @@
 #include "engine/base/utf8.h"
 #include "engine/runtime/timeout.h"
 #include "services/databases/server/scripts.h"
+#include "services/databases/sql_files.h"
 
 namespace asterism::databases {
 
 static constexpr Duration users_look_pause = 1s, users_barrier_limit = 2s;
-
-/// A new table names the roles whose passwords were ignored until now, with a fingerprint that no user has. The lock of
-/// a client's open ALTER ROLE must not hold up the other sessions.
-static constexpr const char* note_users_statements = R"sql(
-SET lock_timeout = '200ms';
-SET synchronous_commit = local;
-CREATE TABLE IF NOT EXISTS public.cluster_users AS
-  SELECT rolname AS name, 'ignored' AS fingerprint FROM pg_authid WHERE num_nonnulls(rolpassword, rolvaliduntil) > 0;
-WITH
-  present AS (SELECT key::name AS name, value AS fingerprint FROM json_each_text({})),
-  changed AS (
-    SELECT name, present.fingerprint,
-      noted.fingerprint LIKE 'superuser %' IS TRUE AND present.fingerprint LIKE 'superuser %' IS NOT TRUE AS is_demoted
-    FROM present FULL JOIN public.cluster_users noted USING (name)
-    WHERE present.fingerprint IS DISTINCT FROM noted.fingerprint),
-  forgotten AS (DELETE FROM public.cluster_users WHERE name IN (SELECT name FROM changed)),
-  added AS (INSERT INTO public.cluster_users SELECT name, fingerprint FROM changed WHERE fingerprint IS NOT NULL),
-  ended AS (
-    UPDATE pg_authid SET rolpassword = NULL, rolvaliduntil = NULL, rolsuper = rolsuper AND NOT is_demoted FROM changed
-    WHERE rolname = name AND (num_nonnulls(rolpassword, rolvaliduntil) > 0 OR is_demoted))
-SELECT count(*) FROM pg_authid JOIN changed ON rolname = name WHERE num_nonnulls(rolpassword, rolvaliduntil) > 0
-)sql";
 
 std::string fingerprint_of_user(const AccessState& access, std::string_view name) {
   const Role* user = access.role(name);
@@ -69,7 +48,7 @@ Task<Status> SqlPasswords::note_users() {
   CO_TRY_STATUS(co_await context_.member.metadata.barrier(context_.executor.now() + users_barrier_limit));
   std::string users = list_users();
   noted_users_.clear();
-  const std::string text = fmt::format(fmt::runtime(note_users_statements), in_quotes(users, '\''));
+  const std::string text = fmt::format(fmt::runtime(sql::note_users), in_quotes(users, '\''));
   CO_TRY(const Bytes ended, co_await with_timeout(server_.patience(), catalog_.run(text)));
   noted_users_ = std::move(users);
   if (ended != "0")

@@ -2,6 +2,7 @@
 
 #include "engine/runtime/timeout.h"
 #include "services/databases/server/scripts.h"
+#include "services/databases/sql_files.h"
 
 namespace asterism::databases {
 
@@ -13,27 +14,6 @@ static constexpr Duration watch_after_session = 1s;
 /// workers see the change even while this node is cut off.
 static constexpr const char* subscription_settings =
     "SET LOCAL lock_timeout = '200ms'; SET LOCAL synchronous_commit = local;";
-
-/// Acts once for each restore. Without the slot's name, neither ENABLE nor DROP SUBSCRIPTION touches the original's
-/// slot.
-static constexpr const char* detach_copied_subscriptions = R"sql(
-WITH
-  noted AS (INSERT INTO public.known_databases VALUES ('/restore {}') ON CONFLICT DO NOTHING RETURNING name),
-  detached AS (
-    UPDATE pg_subscription changed SET subenabled = false, subslotname = NULL FROM noted, pg_subscription earlier
-    WHERE earlier.oid = changed.oid RETURNING earlier.subname, earlier.subslotname)
-SELECT string_agg(format('%s with the slot %L', subname, subslotname), ', ') FROM detached)sql";
-
-/// Gives the changed subscriptions, and the number of enabled ones. A move begins again after a failover, so its own
-/// subscription need not wait for the group.
-static constexpr const char* make_subscriptions_synchronous = R"sql(
-WITH
-  guarded AS (
-    SELECT oid, subenabled FROM pg_subscription WHERE pg_get_userbyid(subowner) !~ '^asterism/asterism_move_'),
-  changed AS (
-    UPDATE pg_subscription SET subsynccommit = 'on' WHERE subsynccommit <> 'on' AND oid IN (SELECT oid FROM guarded)
-    RETURNING subname)
-SELECT (SELECT string_agg(subname, ', ') FROM changed), (SELECT count(*) FROM guarded WHERE subenabled))sql";
 
 Task<Status> SubscriptionKeeper::start() {
   co_await secure();
@@ -76,7 +56,7 @@ Task<void> SubscriptionKeeper::secure() {
 
 Task<Status> SubscriptionKeeper::try_to_secure() {
   if (const uint64_t restore = wal_.instance.origin().restore_id(); are_workers_blocked_ && restore != 0) {
-    CO_TRY(const TextRow detached, co_await ask(fmt::format(detach_copied_subscriptions, restore), 1));
+    CO_TRY(const TextRow detached, co_await ask(fmt::format(sql::detach_copied_subscriptions, restore), 1));
     if (!detached[0].empty())
       server_.context.log.warning(
           "PostgreSQL's restored subscriptions are disabled, and have no slot until ALTER SUBSCRIPTION sets one: {}",
@@ -84,7 +64,7 @@ Task<Status> SubscriptionKeeper::try_to_secure() {
   }
   if (!wal_.instance.hidden_databases().empty()) CO_TRY_STATUS(co_await disable_hidden());
   const bool lacked_position = std::exchange(lacks_position_, true);
-  CO_TRY(const TextRow found, co_await ask(make_subscriptions_synchronous, 2));
+  CO_TRY(const TextRow found, co_await ask(sql::make_subscriptions_synchronous, 2));
   if (!found[0].empty())
     server_.context.log.info("PostgreSQL's subscriptions get synchronous_commit = on: {}", found[0]);
   if (!found[0].empty() || lacked_position) {

@@ -3,6 +3,7 @@
 #include "engine/runtime/programs.h"
 #include "engine/runtime/timeout.h"
 #include "services/databases/server/scripts.h"
+#include "services/databases/sql_files.h"
 
 namespace asterism::databases {
 
@@ -11,19 +12,11 @@ static constexpr uint64_t backlog_bytes_max = 8 << 20;
 static constexpr Duration writers_pause_max = 200ms;
 static constexpr Duration backlog_look_pause = 10ms, calm_time = 1s;
 
-/// Vacuum and a concurrent build of an index write WAL without a transaction id.
-static constexpr const char* prepare_writers = R"sql(
-PREPARE writers AS
-SELECT pg_current_wal_flush_lsn(), string_agg(pid::text, ' ') FROM pg_stat_get_activity(NULL)
-WHERE wait_event IS DISTINCT FROM 'SyncRep' AND (backend_xid IS NOT NULL OR coalesce(leader_pid, pid) IN (
-  SELECT pid FROM unnest('{VACUUM, CREATE INDEX}'::text[]) command, pg_stat_get_progress_info(command)))
-)sql";
-
 /// Completes when the backlog has been short for calm_time. No process stays paused.
 static Task<Status> throttle_until_calm(Postmaster& server, const WalReceiver& wal, Program& pauser) {
   Executor& executor = server.context.executor;
   CO_TRY(const auto link, co_await server.log_in(Postmaster::Use::sql));
-  CO_TRY_STATUS(co_await link->query(prepare_writers));
+  CO_TRY_STATUS(co_await link->query(sql::prepare_writers));
   for (Instant calm_since = executor.now(); executor.now() - calm_since < calm_time;) {
     CO_TRY(const TextRow found, co_await link->query("EXECUTE writers", 2));
     CO_TRY(const uint64_t flushed, parse_position(found[0]));

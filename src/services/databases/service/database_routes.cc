@@ -6,29 +6,13 @@
 #include "services/databases/server/servers.h"
 #include "services/databases/service/attach_script.h"
 #include "services/databases/service/routes.h"
+#include "services/databases/sql_files.h"
 
 namespace asterism::databases {
 
 namespace {
 
 namespace json = boost::json;
-
-constexpr const char* all_databases = R"sql(
-SELECT datname AS name, pg_get_userbyid(datdba) AS owner, pg_database_size(oid) AS bytes,
-       pg_stat_get_db_numbackends(oid) AS sessions
-FROM pg_database WHERE datname NOT IN ('template0', 'template1', current_database()) ORDER BY datname)sql";
-
-constexpr const char* running_queries = R"sql(
-SELECT pid, datname AS database, usename AS user, state, coalesce(wait_event, '') AS wait, query,
-       round(extract(epoch FROM now() - coalesce(xact_start, query_start)), 3) AS seconds
-FROM pg_stat_activity WHERE backend_type = 'client backend' AND state <> 'idle' AND usename <> current_user
-ORDER BY seconds DESC LIMIT 50)sql";
-
-constexpr const char* slowest_queries = R"sql(
-SELECT datname AS database, calls, round(mean_exec_time::numeric, 3) AS mean_ms,
-       round(total_exec_time::numeric, 3) AS total_ms, left(query, 1024) AS query
-FROM public.pg_stat_statements JOIN pg_database ON oid = dbid WHERE pg_get_userbyid(userid) <> current_user
-ORDER BY mean_exec_time DESC LIMIT 20)sql";
 
 Task<Result<json::array>> select_rows(RouteParts parts, InstanceGroup& group, const char* select,
                                       const char* before = "") {
@@ -70,7 +54,7 @@ Task<Result<json::object>> serve_list(RouteParts parts, JsonCall&) {
   for (const auto& [entry, found] : co_await parts.overseer.survey_all(directory, survey_limit)) {
     if (entry.is_unfinished() || (found && !exists(found->instance))) continue;
     Result<json::array> rows = fail(ErrorCode::unavailable, "the group does not answer");
-    if (found) rows = co_await select_rows(parts, parts.groups.instance(entry.number()), all_databases);
+    if (found) rows = co_await select_rows(parts, parts.groups.instance(entry.number()), sql::all_databases);
     if (!rows) unavailable.emplace_back(entry.name());
     for (json::value& row : rows.value_or(json::array())) {
       row.as_object()["instance"] = entry.name();
@@ -85,9 +69,9 @@ Task<Result<json::object>> serve_list(RouteParts parts, JsonCall&) {
 
 Task<Result<json::object>> serve_queries(RouteParts parts, JsonCall& call) {
   CO_TRY(const ChosenInstance chosen, co_await choose_instance(parts, call));
-  CO_TRY(const json::array running, co_await select_rows(parts, *chosen.group, running_queries));
+  CO_TRY(const json::array running, co_await select_rows(parts, *chosen.group, sql::running_queries));
   const Result<json::array> slowest = co_await select_rows(
-      parts, *chosen.group, slowest_queries, "CREATE EXTENSION IF NOT EXISTS pg_stat_statements SCHEMA public;");
+      parts, *chosen.group, sql::slowest_queries, "CREATE EXTENSION IF NOT EXISTS pg_stat_statements SCHEMA public;");
   // The server refuses it where shared_preload_libraries leaves the extension out.
   if (!slowest && slowest.error().code != ErrorCode::invalid_argument) co_return fail(slowest.error());
   co_return json::object{{"running", running}, {"slowest", slowest.value_or(json::array())}};

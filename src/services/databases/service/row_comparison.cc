@@ -4,6 +4,7 @@
 #include <boost/json.hpp>
 
 #include "services/databases/server/servers.h"
+#include "services/databases/sql_files.h"
 
 namespace asterism::databases {
 
@@ -13,35 +14,6 @@ namespace json = boost::json;
 
 /// Of a larger instance, a random sample of about this size is compared.
 constexpr uint64_t compared_bytes = 128 << 20;
-
-constexpr const char* databases_and_bytes = R"sql(
-SELECT json_build_object('names', json_agg(datname), 'bytes', sum(pg_database_size(oid)))
-FROM pg_database WHERE datallowconn AND datconnlimit <> -2 AND NOT datistemplate)sql";
-
-/// Gives {table: digest}. It runs no function of a user, and the exception frees each table's lock. The sample depends
-/// only on the seed and the numbers of the pages, which all servers share.
-constexpr const char* digest_tables = R"sql(
-SET lock_timeout = 100;
-SET restrict_nonsystem_relation_kind = 'view, foreign-table';
-DO $$ DECLARE relation regclass; digest text; names text[]; digests text[]; BEGIN
-  FOR relation IN SELECT oid FROM pg_class WHERE relkind IN ('r', 'm') AND relpersistence = 'p' AND relispopulated
-      AND oid >= 16384 LOOP
-    BEGIN
-      EXECUTE format('SELECT concat(count(*), '' rows, sum '', '
-                     'sum(hashtextextended(textin(record_out(t.*)), hashtext(textin(xidout(t.xmin)))))) '
-                     'FROM ONLY %s t TABLESAMPLE SYSTEM ({}) REPEATABLE ({})', relation) INTO digest;
-      RAISE no_data_found;
-    EXCEPTION
-      WHEN no_data_found THEN
-      WHEN lock_not_available OR undefined_table OR syntax_error THEN CONTINUE;
-      WHEN data_corrupted OR undefined_file OR internal_error THEN digest = SQLERRM;
-    END;
-    names = names || relation::text;
-    digests = digests || digest;
-  END LOOP;
-  PERFORM set_config('asterism.digests', json_object(names, digests)::text, false);
-END $$;
-SELECT current_setting('asterism.digests'))sql";
 
 class RowComparison {
  public:
@@ -54,12 +26,12 @@ class RowComparison {
 
   Task<Status> run() {
     if (!primary_ || standbys_.empty()) co_return Status();
-    query_.set_text(databases_and_bytes);
+    query_.set_text(sql::databases_and_bytes);
     CO_TRY(const json::object all, co_await ask(primary_));
     if (!all.contains("names") || !all.at("names").is_array() || !all.at("bytes").is_number())
       co_return fail(ErrorCode::internal, "the primary lists no databases");
     const double percent = std::min(100.0, 100.0 * compared_bytes / all.at("bytes").to_number<double>());
-    query_.set_text(fmt::format(digest_tables, percent, member_.ports.random.below(INT32_MAX)));
+    query_.set_text(fmt::format(sql::digest_tables, percent, member_.ports.random.below(INT32_MAX)));
     for (const json::value& name : all.at("names").as_array()) {
       query_.set_database(std::string(name.as_string()));
       const Status compared = co_await compare_database();

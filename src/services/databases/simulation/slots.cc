@@ -1,5 +1,6 @@
 #include "services/databases/server/scripts.h"
 #include "services/databases/simulation/processes.h"
+#include "services/databases/sql_files.h"
 
 namespace asterism::databases::model {
 
@@ -87,7 +88,7 @@ Task<void> stream_inserts(Server& server, Backend& backend, std::function<bool(u
 }
 
 std::optional<Result<Rows>> execute_for_slots(Server& server, std::string_view text) {
-  if (text == read_slots_sql) return read_slots(server);
+  if (text == sql::read_slots) return read_slots(server);
   if (text.contains("pg_stat_get_wal_senders")) return describe_sender(server, text);
   if (text.contains("rolreplication")) return Rows{{"t"}};
   if (text.contains("pg_replication_slot_advance")) return advance_slot(server, text);

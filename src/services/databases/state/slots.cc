@@ -13,7 +13,7 @@ namespace {
 constexpr uint32_t slot_magic = 0x1051CA1, persistent_slot = 0;
 constexpr size_t magic_to_persistency_bytes = 80;
 
-/// The columns of a slot in the answer to read_slots_sql.
+/// The columns of a slot in the answer to read_slots.sql.
 enum SlotColumn : uint8_t {
   slot_name,
   slot_kind,

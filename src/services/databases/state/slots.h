@@ -28,7 +28,7 @@ struct SlotState {
 /// The 64-bit form of a transaction id, which lies within 2^31 of `near`.
 uint64_t widen_transaction_id(uint32_t id, uint64_t near);
 
-/// The slots of a primary, from its answer to read_slots_sql.
+/// The slots of a primary, from its answer to read_slots.sql.
 struct SlotReading {
   Slots slots;
   /// False if a slot is being created, or has advanced during the query. `slots` lacks it.
@@ -42,19 +42,6 @@ struct SlotReading {
   /// Errors: invalid_argument, unsupported.
   static Result<SlotReading> parse(std::span<const std::vector<std::string>> rows);
 };
-
-/// A snapshot is read before its slot's file, since a checkpoint removes it once the slot has advanced. The slots of
-/// moves are left out: a move begins again after a failover.
-inline constexpr const char* read_slots_sql = R"sql(
-SELECT pg_snapshot_xmax(pg_current_snapshot()),
-  (SELECT catalog_xmin FROM pg_replication_slots WHERE slot_name = 'asterism');
-SELECT slot_name, ROW(datoid, plugin, two_phase, restart_lsn IS NULL), coalesce(restart_lsn, '0/0'),
-  coalesce(confirmed_flush_lsn, '0/0'),
-  encode(pg_read_binary_file(
-    'pg_logical/snapshots/' || replace(restart_lsn::text, '/', '-') || '.snap', 0, 1 << 22, true), 'hex'),
-  encode(pg_read_binary_file('pg_replslot/' || slot_name || '/state', 0, 1024, true), 'hex')
-FROM pg_replication_slots WHERE slot_type = 'logical' AND NOT temporary AND slot_name !~ '^asterism_move' ORDER BY 1;
-SELECT pg_current_wal_flush_lsn())sql";
 
 inline bool is_lost(const Slot& slot) { return slot.restart() == 0; }
 /// Null if there is none.

@@ -2,29 +2,13 @@
 
 #include "engine/base/hash.h"
 #include "engine/runtime/io.h"
+#include "services/jobs/sh_files.h"
 #include "services/jobs/tasks/attempt.h"
 
 namespace asterism::jobs {
 namespace {
 
 // Both scripts get the archive as $0, and the limits on bytes and names as $1 and $2. They measure before they write.
-
-constexpr const char* untar_script = R"sh(set -e
-tar --numeric-owner -tvf "$0" |
-  awk -v most="$1" -v names="$2" '(bytes += $3) > most + 0 || NR > names + 0 { exit 1 }' ||
-  { echo "it has more than $1 bytes or $2 files" >&2; exit 1; }
-tar -xf "$0" --no-same-owner --no-same-permissions
-rm -f "$0"
-chmod -R u+rwX .)sh";
-
-/// The sizes in the directory of a zip archive may be false.
-constexpr const char* unzip_script = R"sh(set -e
-unzip -v >/dev/null
-test "$(unzip -Z1 "$0" | wc -l)" -le "$2" && test "$(unzip -p "$0" </dev/null | head -c "$1" | wc -c)" -lt "$1" ||
-  { echo "it has more than $1 bytes or $2 files" >&2; exit 1; }
-unzip -qo "$0" >&2
-rm -f "$0"
-chmod -R u+rwX .)sh";
 
 std::unexpected<Error> changed_file(const std::string& path) {
   return fail(ErrorCode::invalid_argument, "{} was changed while the job ran", path);
@@ -65,7 +49,7 @@ Task<Status> unpack_archive(Programs& programs, ShippedFile file, std::string fo
   const Spec spec;
   ProgramOptions options =
       program_options(spec, spec.map,
-                      {"/bin/sh", "-c", is_zip ? unzip_script : untar_script, std::string(archive_name),
+                      {"/bin/sh", "-c", is_zip ? script::unzip : script::untar, std::string(archive_name),
                        std::to_string(bytes_max), std::to_string(stored_names_max)});
   options.directory = std::move(folder);
   options.hidden = std::move(hidden);
