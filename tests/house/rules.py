@@ -25,7 +25,7 @@ PURE = [
     r"engine/raft/(?!host|simulated_group|group_log)\w+",
     r"engine/cluster/(failure_detector|ring|rpc_frame|cluster_state|group_balance)",
     r"engine/overlay/\w+",
-    r"front/formats/\w+",
+    r"front/(formats|sql)/\w+",
     r"services/tables/(language/\w+|protocol/(?!client)\w+|replica/(row|mutation)|schema/schema)",
     r"services/log/(partitions/(producers|prefix)|topic_settings|records/\w+|compaction/key_table|shares/share_partition)",
     r"services/log/(groups/(?!coordinator)\w+|transactions/(transaction|aborted_index)|kafka/fetch_sessions)",
@@ -147,7 +147,7 @@ def circular_directories(tree):
     for name in tree.sources():
         for include in [] if is_equipment(name) else tree.includes(name):
             here, there = os.path.dirname(name), os.path.dirname("src/" + include)
-            if here != there:
+            if here != there and include not in GENERATED_HEADERS:
                 uses.setdefault(here, set()).add(there)
     try:
         graphlib.TopologicalSorter(uses).prepare()

@@ -49,7 +49,7 @@ def test_functions_are_short(tree):
 def test_only_the_real_runtime_reaches_the_system(tree, build):
     """Every folder's library was built, needs no symbol that is a door, and every allowance is in use."""
     wrong = []
-    for folder in [*rules.ORDER, "front/command", "front/formats"]:
+    for folder in [*rules.ORDER, "front/command", "front/formats", "front/sql"]:
         name = folder.rpartition("/")[2]
         archive = build / "src" / folder / f"libasterism_{name}.a"
         if name == "runtime":

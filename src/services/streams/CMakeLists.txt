@@ -1,9 +1,8 @@
-find_library(PG_QUERY_ARCHIVE libpg_query.a REQUIRED)
 find_library(UTF8PROC_LIBRARY utf8proc REQUIRED)
 find_library(AVRO_LIBRARY avro REQUIRED)
 pkg_check_modules(re2 REQUIRED re2)
 
-asterism_folder(streams DEPENDS command formats LIBRARIES protobuf::libprotobuf-lite PkgConfig::gmp ${PG_QUERY_ARCHIVE}
+asterism_folder(streams DEPENDS command formats sql LIBRARIES protobuf::libprotobuf-lite PkgConfig::gmp
                 ${UTF8PROC_LIBRARY} ${re2_LIBRARIES} ${AVRO_LIBRARY} PkgConfig::zstd
                 COLD catalog/loops catalog/replacement database/sink_keys catalog/option_values catalog/record_sources catalog/migration
                      cli service simulation database/cluster_database_ddl sql/bind_copy sql/bind_definition

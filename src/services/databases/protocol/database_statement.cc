@@ -2,41 +2,14 @@
 
 #include <utility>
 
-#include "engine/base/ascii.h"
 #include "engine/base/utf8.h"
-#include "services/databases/protocol/sql_words.h"
+#include "front/sql/tokens.h"
 
 namespace asterism::databases {
 
 namespace {
 
 constexpr size_t database_name_bytes_max = 63, statement_message_bytes_max = 8 << 10;
-
-/// Takes nothing if another word is next.
-bool take_sql_keyword(std::string_view& rest, std::string_view keyword) {
-  std::string_view behind = rest;
-  if (!is_keyword(take_sql_word(behind), keyword)) return false;
-  rest = behind;
-  return true;
-}
-
-/// Empty if there is none.
-std::string take_sql_name(std::string_view& rest) {
-  skip_blanks(rest);
-  if (!rest.starts_with('"')) {
-    const std::string name = folded(take_sql_word(rest));
-    return rest.starts_with('&') ? "" : name;  // U&"…"
-  }
-  std::string name;
-  while (rest.starts_with('"')) {
-    const size_t end = rest.find('"', 1);
-    if (end == rest.npos) return "";
-    name += rest.substr(1, end - 1);
-    rest.remove_prefix(end + 1);
-    if (rest.starts_with('"')) name += '"';
-  }
-  return name;
-}
 
 std::optional<wire::Message> first_request(BytesView requests) {
   // A wrong length is for the server to refuse.
@@ -59,13 +32,13 @@ bool has_statement_text(char type) { return type == wire::frontend::query || typ
 }  // namespace
 
 std::optional<DatabaseStatement> DatabaseStatement::parse(std::string_view text) {
-  std::string_view rest = text;
-  const bool drops = take_sql_keyword(rest, "drop");
-  if (!(drops || take_sql_keyword(rest, "create")) || !take_sql_keyword(rest, "database")) return std::nullopt;
-  // A database may be named "if".
-  std::string_view behind = rest;
-  if (drops && take_sql_keyword(behind, "if") && take_sql_keyword(behind, "exists")) rest = behind;
-  std::string name = take_sql_name(rest);
+  postgres_sql::Tokens tokens(text);
+  const std::string_view verb = tokens.next();
+  const bool drops = postgres_sql::is_keyword(verb, "drop");
+  if (!(drops || postgres_sql::is_keyword(verb, "create")) || !tokens.skip({"database"})) return std::nullopt;
+  if (drops) tokens.skip({"if", "exists"});
+  std::string name = postgres_sql::name_in_token(tokens.next()).value_or("");
+  if (tokens.peek() == "&") return std::nullopt;  // U&"…"
   if (name.empty() || name.size() > database_name_bytes_max || !is_utf8(name)) return std::nullopt;
   return DatabaseStatement{.drops = drops, .database = std::move(name), .text = std::string(text)};
 }

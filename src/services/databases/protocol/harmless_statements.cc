@@ -3,13 +3,15 @@
 #include <algorithm>
 #include <optional>
 
-#include "services/databases/protocol/sql_words.h"
+#include "front/sql/tokens.h"
 
 namespace asterism::databases {
 
 namespace {
 
 using namespace std::string_view_literals;
+using postgres_sql::is_keyword;
+using postgres_sql::Tokens;
 
 constexpr std::string_view harmless_verbs[] = {
     "drop", "truncate", "vacuum", "checkpoint", "begin", "start", "commit", "end", "rollback", "abort", "savepoint",
@@ -19,20 +21,10 @@ constexpr std::string_view harmless_verbs[] = {
     "read_replication_slot", "alter_replication_slot", "drop_replication_slot"};
 constexpr std::string_view end_of_text = "\0"sv;
 
-/// A word, a quoted text, or one character. None if the text is cut short, or has dollar quotes or escapes.
-std::optional<std::string_view> take_token(std::string_view& rest) {
-  skip_blanks(rest);
-  if (rest.empty() || rest[0] == '$') return std::nullopt;
-  if (const std::string_view word = take_sql_word(rest); !word.empty()) return word;
-  size_t size = 1;
-  if (rest[0] == '\'' || rest[0] == '"') {
-    const size_t closing = rest.find(rest[0], 1);
-    if (closing == rest.npos) return std::nullopt;
-    size = closing + 1;
-  }
-  const std::string_view token = rest.substr(0, size);
-  if (token[0] == '\'' && token.contains('\\')) return std::nullopt;
-  rest.remove_prefix(size);
+/// None if the text is cut short, or has dollar quotes or escapes.
+std::optional<std::string_view> take_token(Tokens& tokens) {
+  const std::string_view token = tokens.next();
+  if (token.empty() || token[0] == '$' || (token.ends_with('\'') && token.contains('\\'))) return std::nullopt;
   return token;
 }
 
@@ -43,21 +35,21 @@ bool is_of_router(std::string_view verb, std::string_view rest) {
                                         " pg_shards.decide(",          " pg_catalog.pg_current_xact_id_if_assigned("};
   if (verb == "PREPARE") return rest.starts_with(" TRANSACTION 'asterism:");
   if (verb != "SELECT" || std::ranges::none_of(calls, [&](auto call) { return rest.starts_with(call); })) return false;
-  rest.remove_prefix(rest.find('(') + 1);
-  std::optional<std::string_view> token = take_token(rest);
-  const size_t argument_end = rest.find_first_not_of("0123456789");
-  if (token && token != ")" && argument_end != rest.npos) token = take_token(rest = rest.substr(argument_end));
-  if (token != ")") return false;
-  token = take_token(rest);
+  // The call has at most one argument, which may have a sign.
+  Tokens tokens(rest, rest.find('(') + 1);
+  tokens.skip({"-"});
+  if (tokens.peek() != ")" && !take_token(tokens)) return false;
+  if (!tokens.skip({")"})) return false;
+  const std::string_view token = tokens.next();
   return token == ";" || token == end_of_text;
 }
 
-/// Takes the rest of a statement, and yields the token that ends it. None if it is not harmless.
-std::optional<std::string_view> take_harmless(std::string_view verb, std::string_view& rest) {
+/// Takes the `rest` of a statement, and yields the token that ends it. None if it is not harmless.
+std::optional<std::string_view> take_harmless(std::string_view verb, std::string_view rest, Tokens& tokens) {
   const auto is_verb = [&](std::string_view each) { return is_keyword(verb, each); };
   if (std::ranges::none_of(harmless_verbs, is_verb) && !is_of_router(verb, rest)) return std::nullopt;
   while (true) {
-    const std::optional<std::string_view> token = take_token(rest);
+    const std::optional<std::string_view> token = take_token(tokens);
     if (!token || token == ";" || token == end_of_text) return token;
     // It writes a copy of the table.
     if (is_keyword(verb, "vacuum") && is_keyword(*token, "full")) return std::nullopt;
@@ -68,10 +60,10 @@ std::optional<std::string_view> take_harmless(std::string_view verb, std::string
 
 HarmlessStatements find_harmless_statements(std::string_view text) {
   HarmlessStatements found;
-  for (std::string_view rest = text; !found.are_all; found.bytes = text.size() - rest.size()) {
-    std::optional<std::string_view> token = take_token(rest);
+  for (Tokens tokens(text); !found.are_all; found.bytes = tokens.end()) {
+    std::optional<std::string_view> token = take_token(tokens);
     const bool is_empty = token == ";" || token == end_of_text;
-    if (token && !is_empty) token = take_harmless(*token, rest);
+    if (token && !is_empty) token = take_harmless(*token, text.substr(tokens.end()), tokens);
     if (!token) break;
     if (!is_empty) ++found.count;
     found.are_all = token == end_of_text;

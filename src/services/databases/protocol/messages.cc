@@ -98,12 +98,6 @@ Bytes encode_message(char type, BytesView body) {
   return bytes;
 }
 
-std::string in_quotes(std::string_view text, char quote) {
-  std::string result(1, quote);
-  for (const char each : text) result.append(each == quote ? 2 : 1, each);
-  return result + quote;
-}
-
 Result<uint64_t> parse_unsigned(std::string_view digits, int base) {
   uint64_t number = 0;
   const auto [end, error] = std::from_chars(digits.begin(), digits.end(), number, base);

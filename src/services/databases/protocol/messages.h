@@ -6,6 +6,7 @@
 #include <span>
 
 #include "front/postgres/wire.h"
+#include "front/sql/tokens.h"
 
 namespace asterism::databases {
 
@@ -30,8 +31,7 @@ std::optional<Bytes> with_relation_hint(BytesView answers, size_t error_at,
 /// asterism.client_addr, and perhaps at the end of application_name.
 Result<Bytes> with_client_address(BytesView start_packet, std::string_view address, bool is_in_application_name);
 Bytes encode_message(char type, BytesView body = {});
-/// With ' a literal of SQL, with " an identifier.
-std::string in_quotes(std::string_view text, char quote);
+using postgres_sql::in_quotes;
 
 Result<uint64_t> parse_unsigned(std::string_view digits, int base = 10);
 /// "1/A0000F8"

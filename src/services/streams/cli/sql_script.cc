@@ -2,27 +2,14 @@
 
 #include <algorithm>
 
-#include "engine/base/ascii.h"
-#include "services/streams/sql/tokens.h"
+#include "front/sql/tokens.h"
 
 namespace asterism {
 
 namespace {
 
-using SqlTokens = streams::sql::Tokens;
-
-bool is_any_keyword(std::string_view token, std::initializer_list<std::string_view> keywords) {
-  return std::ranges::any_of(keywords, [&](std::string_view each) { return streams::sql::is_keyword(token, each); });
-}
-
-/// Advances past the keywords if all of them come next.
-bool skip_keywords(SqlTokens& tokens, std::initializer_list<std::string_view> keywords) {
-  SqlTokens ahead = tokens;
-  for (const std::string_view keyword : keywords)
-    if (!streams::sql::is_keyword(ahead.next(), keyword)) return false;
-  tokens = ahead;
-  return true;
-}
+using postgres_sql::is_any_keyword;
+using SqlTokens = postgres_sql::Tokens;
 
 /// The offset behind the semicolon that ends the first statement, or its transaction block.
 std::optional<size_t> end_of_piece(std::string_view text, size_t begin) {
@@ -39,21 +26,16 @@ std::optional<size_t> end_of_piece(std::string_view text, size_t begin) {
       if (is_closing && is_any_keyword(token, {"to", "chain"})) stays_open = !is_any_keyword(previous, {"no"});
       previous = token;
     }
-    if (!is_in_block || (is_closing && !stays_open)) return static_cast<size_t>(token.data() - text.data()) + 1;
+    if (!is_in_block || (is_closing && !stays_open)) return tokens.end();
   }
 }
 
-std::string unquoted_name(std::string_view token) {
-  if (!token.starts_with('"')) return folded(token);
-  std::string name;
-  for (size_t at = 1; at + 1 < token.size(); at += token[at] == '"' ? 2u : 1u) name += token[at];
-  return name;
-}
+std::string unquoted_name(std::string_view token) { return postgres_sql::name_in_token(token).value_or(folded(token)); }
 
 /// Reads a name, which may have a schema, and returns it as the list of relations has it.
 std::string take_catalog_name(SqlTokens& tokens) {
   std::string schema, name = unquoted_name(tokens.next());
-  while (skip_keywords(tokens, {"."})) schema = std::exchange(name, unquoted_name(tokens.next()));
+  while (tokens.skip({"."})) schema = std::exchange(name, unquoted_name(tokens.next()));
   return schema.empty() || schema == "public" ? name : schema + "." + name;
 }
 
@@ -76,7 +58,7 @@ std::optional<SqlPiece> SqlScript::next(bool is_last) {
   std::string_view first = tokens.next();
   while (first == ";") first = tokens.next();
   if (first.empty()) return std::nullopt;
-  const auto begin = static_cast<size_t>(first.data() - text_.data());
+  const size_t begin = tokens.begin();
   const size_t end = first == "\\" ? text_.find('\n', begin) : end_of_piece(text_, begin).value_or(std::string::npos);
   if (end == std::string::npos && !is_last) return std::nullopt;
   return take(begin, std::min(end, text_.size()));
@@ -99,12 +81,12 @@ SqlPiece SqlScript::take(size_t begin, size_t end) {
 
 std::optional<SqlViewWait> view_wait_of(std::string_view statement) {
   SqlTokens tokens(statement);
-  if (skip_keywords(tokens, {"create", "materialized", "view"})) {
-    skip_keywords(tokens, {"if", "not", "exists"});
+  if (tokens.skip({"create", "materialized", "view"})) {
+    tokens.skip({"if", "not", "exists"});
     return SqlViewWait{.name = take_catalog_name(tokens), .tag = "CREATE MATERIALIZED VIEW"};
   }
-  if (!skip_keywords(tokens, {"refresh", "materialized", "view"})) return std::nullopt;
-  skip_keywords(tokens, {"concurrently"});
+  if (!tokens.skip({"refresh", "materialized", "view"})) return std::nullopt;
+  tokens.skip({"concurrently"});
   return SqlViewWait{.name = take_catalog_name(tokens), .tag = "REFRESH MATERIALIZED VIEW"};
 }
 
@@ -132,12 +114,6 @@ std::optional<std::string> followed_query(std::string_view text) {
 std::string catalog_name(std::string_view text) {
   SqlTokens tokens(text);
   return take_catalog_name(tokens);
-}
-
-std::string quoted_sql_name(std::string_view name) {
-  std::string quoted = "\"";
-  for (const char c : name) quoted.append(c == '"' ? 2 : 1, c);
-  return quoted + '"';
 }
 
 }  // namespace asterism

@@ -47,6 +47,5 @@ std::optional<std::string> followed_query(std::string_view text);
 
 /// The catalog's name for a name in SQL: without its schema, and unquoted or in lower case.
 std::string catalog_name(std::string_view text);
-std::string quoted_sql_name(std::string_view name);
 
 }  // namespace asterism

@@ -46,7 +46,7 @@ TEST(SqlScript, FindsTheViewThatAStatementWaitsFor) {
   EXPECT_EQ(name("create materialized view if not exists public.Sums AS SELECT 1"), "sums");
   EXPECT_EQ(name("REFRESH MATERIALIZED VIEW CONCURRENTLY \"A\"\"b\";"), "A\"b");
   EXPECT_EQ(name("CREATE VIEW sums AS SELECT 1"), "");
-  EXPECT_EQ(catalog_name(quoted_sql_name("\"A.b\"")), "\"A.b\"");
+  EXPECT_EQ(catalog_name(R"("""A.b""")"), "\"A.b\"");
 }
 
 TEST(SqlScript, FollowsOnlyWhatReads) {

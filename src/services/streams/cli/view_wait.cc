@@ -6,6 +6,7 @@
 #include "front/command/ask_nodes.h"
 #include "front/command/output.h"
 #include "front/command/progress_bar.h"
+#include "front/sql/tokens.h"
 #include "services/streams/cli/sql_text.h"
 
 namespace asterism {
@@ -62,7 +63,7 @@ Task<Result<SqlAnswer>> run_with_view_progress(SqlClient& client, SqlClient& wat
   CO_TRY(SqlAnswer answer, co_await client.run(request));
 
   // The view goes on after the time limit. REFRESH waits for it again, and keeps what it has read.
-  request.text = "REFRESH MATERIALIZED VIEW " + quoted_sql_name(view.name);
+  request.text = "REFRESH MATERIALIZED VIEW " + postgres_sql::in_quotes(view.name, '"');
   request.repeatable = true;
   while (answer.is_cancelled()) {
     CO_TRY(answer, co_await client.run(request));

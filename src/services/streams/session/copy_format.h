@@ -14,39 +14,22 @@ void append_copy_row(const CopyFormat& format, const Columns& columns, const Row
 class CopyDecoder {
  public:
   /// The statement must outlive the decoder.
-  explicit CopyDecoder(const statement::CopyIn& copy) : copy_(copy), expects_header_(has_header(copy.format)) {}
+  explicit CopyDecoder(const statement::CopyIn& copy) : copy_(copy), reader_(copy.format) {}
 
-  void add(BytesView bytes);
-  void end_input() { has_all_input_ = true; }
+  void add(BytesView bytes) { reader_.add(bytes); }
+  void end_input() { reader_.end_input(); }
   /// The next row, with all columns of the table; none until more is added. Errors: bad_copy_file_format,
   /// program_limit_exceeded, and those of the columns' types. Their hints name the line.
   SqlResult<std::optional<Row>> next();
-  size_t buffered_bytes() const { return bytes_.size(); }
-  size_t unread_bytes() const { return rest().size(); }
+  size_t buffered_bytes() const { return reader_.buffered_bytes(); }
+  size_t unread_bytes() const { return reader_.unread_bytes(); }
 
  private:
-  using Fields = std::vector<std::optional<std::string>>;
-
-  static bool has_header(const CopyFormat& format) {
-    return format.has_header || format.kind == CopyFormat::Kind::binary;
-  }
-  BytesView rest() const { return BytesView(bytes_).substr(taken_); }
-  SqlResult<std::optional<Fields>> next_fields();
-  SqlResult<std::optional<BytesView>> take_line();
-  SqlResult<std::optional<Fields>> take_tuple();
-  SqlStatus take_binary_header();
-  SqlResult<Row> row_of(const Fields& fields);
+  SqlResult<Row> row_of(const postgres_sql::CopyRecord& record);
 
   const statement::CopyIn& copy_;
-  Bytes bytes_;
-  size_t taken_ = 0;
+  postgres_sql::CopyReader reader_;
   uint64_t line_ = 1;
-  bool expects_header_;
-  bool has_all_input_ = false, has_met_end_mark_ = false;
-
-  // How far the search for the end of the line in rest() has come.
-  size_t scanned_ = 0;
-  bool is_in_quotes_ = false, is_escaped_ = false, follows_return_ = false;
 };
 
 }  // namespace asterism::streams::session

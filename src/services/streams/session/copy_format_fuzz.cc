@@ -11,7 +11,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
       .table = std::make_shared<Relation>(Relation{.name = "t", .columns = columns}),
       .columns = {0, 1},
       .defaults = Row(2),
-      .format = {.kind = static_cast<CopyFormat::Kind>(data[0] % 3), .escape = data[0] < 128 ? '"' : '\\'}};
+      .format = {{.kind = static_cast<CopyFormat::Kind>(data[0] % 3), .escape = data[0] < 128 ? '"' : '\\'}}};
   const auto decode = [&](BytesView bytes) {
     session::CopyDecoder decoder(copy);
     decoder.add(session::copy_header(copy.format, columns));

@@ -14,7 +14,7 @@ SqlResult<Statement> bind_statement(Context& context, const Node& node, std::str
 
 SqlResult<Statement> bind_follow(Context& context, const Node& select, std::shared_ptr<const Relation> relation) {
   const bool has_ties = select["limitOption"].text() == "LIMIT_OPTION_WITH_TIES";
-  if (has_ties || !select.expect_only({"targetList", "fromClause", "whereClause", "limitCount", "limitOption", "op"}))
+  if (has_ties || !expect_only(select, {"targetList", "fromClause", "whereClause", "limitCount", "limitOption", "op"}))
     return unsupported(select, "changes() with more than a select list, WHERE and LIMIT");
   Table table{.name = "changes",
               .columns = {{.name = "step", .type = Type::int8}, {.name = "diff", .type = Type::int8}}};
@@ -176,7 +176,7 @@ SqlResult<Statement> bind_statement(Context& context, const Node& node, std::str
 SqlResult<Statement> bind_reading(Context& context, const Node& select) {
   TRY(std::shared_ptr<const Relation> followed, followed_relation(context, select));
   if (followed != nullptr) return bind_follow(context, select, std::move(followed));
-  if (select.expect_only({"targetList", "limitOption", "op"})) context.settings.emplace();
+  if (expect_only(select, {"targetList", "limitOption", "op"})) context.settings.emplace();
   TRY(Rows rows, bind_query(context, select));
   TRY(Plan plan, context.take_plan(rows.at, rows.order));
   return statement::Select{

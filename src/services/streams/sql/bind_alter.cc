@@ -192,7 +192,7 @@ SqlResult<Statement> bind_alter_table(Context& context, const Node& statement, s
 }
 
 SqlResult<Statement> bind_create_schema(const Node& create) {
-  TRY_STATUS(create.expect_only({"schemaname", "if_not_exists"}));
+  TRY_STATUS(expect_only(create, {"schemaname", "if_not_exists"}));
   const std::string name(create["schemaname"].text());
   if (name.starts_with("pg_") || name == information_schema)
     return sql_error(sqlstate::reserved_name, "unacceptable schema name \"{}\"", name);

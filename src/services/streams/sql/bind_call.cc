@@ -26,8 +26,8 @@ static SqlStatus complete_arguments(Context& context, std::string_view name, Exp
 
 SqlResult<Expression> bind_call(Block& block, const Node& call) {
   static constexpr std::string_view changing[] = {"random", "gen_random_uuid", "clock_timestamp"};
-  TRY_STATUS(call.expect_only({"funcname", "args", "agg_filter", "over", "agg_star", "agg_distinct", "agg_order",
-                               "agg_within_group", "funcformat"}));
+  TRY_STATUS(expect_only(call, {"funcname", "args", "agg_filter", "over", "agg_star", "agg_distinct", "agg_order",
+                                "agg_within_group", "funcformat"}));
   TRY(const std::string_view name, built_in_name(call["funcname"]));
   if (is_statistic_of_pairs(name)) return bind_statistic(block, call, name);
   if (call["over"]) return bind_window(block, call, name);
@@ -54,7 +54,7 @@ SqlResult<Expression> bind_call(Block& block, const Node& call) {
 }
 
 SqlResult<Direction> direction_of(const Node& sort) {
-  TRY_STATUS(sort.expect_only({"node", "sortby_dir", "sortby_nulls"}));
+  TRY_STATUS(expect_only(sort, {"node", "sortby_dir", "sortby_nulls"}));
   const bool descending = sort["sortby_dir"].text() == "SORTBY_DESC";
   const std::string_view nulls = sort["sortby_nulls"].text();
   return Direction{.descending = descending,

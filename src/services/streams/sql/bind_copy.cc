@@ -27,8 +27,8 @@ SqlResult<RelationOptions> copy_options(const Node& list) {
 
 SqlResult<CopyFormat> format_named(std::string_view name) {
   if (name == "text") return CopyFormat();
-  if (name == "csv") return CopyFormat{.kind = CopyFormat::Kind::csv, .delimiter = ',', .null = ""};
-  if (name == "binary") return CopyFormat{.kind = CopyFormat::Kind::binary};
+  if (name == "csv") return CopyFormat{{.kind = CopyFormat::Kind::csv, .delimiter = ',', .null = ""}};
+  if (name == "binary") return CopyFormat{{.kind = CopyFormat::Kind::binary}};
   if (name == "parquet") return unsupported({}, "Parquet with STDIN or STDOUT", "Name a file: TO '/x.parquet'.");
   return sql_error(sqlstate::invalid_parameter_value, "COPY format \"{}\" not recognized", name);
 }
@@ -126,7 +126,7 @@ SqlResult<Statement> bind_copy_to_file(Context& context, const Node& copy) {
                        "Use STDIN and STDOUT, psql's \\copy, or COPY ... TO '/x.parquet' (FORMAT parquet).");
   if (copy["is_from"])
     return unsupported(copy, "COPY FROM a Parquet file", "Select from a table WITH (file = '/x.parquet').");
-  TRY_STATUS(copy.expect_only({"relation", "query", "attlist", "filename", "options"}));
+  TRY_STATUS(expect_only(copy, {"relation", "query", "attlist", "filename", "options"}));
   options.erase("format");
   if (!options.empty())
     return sql_error(sqlstate::syntax_error, "cannot specify {} for Parquet", options.begin()->first);
@@ -144,7 +144,7 @@ SqlResult<Statement> bind_copy_to_file(Context& context, const Node& copy) {
 
 SqlResult<Statement> bind_copy(Context& context, const Node& copy) {
   if (copy["filename"] || copy["is_program"]) return bind_copy_to_file(context, copy);
-  TRY_STATUS(copy.expect_only({"relation", "query", "attlist", "is_from", "options"}));
+  TRY_STATUS(expect_only(copy, {"relation", "query", "attlist", "is_from", "options"}));
   TRY(CopyFormat format, copy_format(copy["options"]));
   format.zone = context.session.zone();
   if (copy["is_from"]) return bind_copy_in(context, copy, std::move(format));

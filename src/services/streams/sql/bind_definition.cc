@@ -6,7 +6,6 @@
 #include "services/streams/sql/binder.h"
 #include "services/streams/sql/table_functions.h"
 #include "services/streams/sql/time_plans.h"
-#include "services/streams/sql/tokens.h"
 #include "services/streams/types/array.h"
 
 namespace asterism::streams::sql {
@@ -108,7 +107,7 @@ std::unexpected<SqlError> unsupported_constraint(const Node& constraint) {
 }
 
 SqlStatus set_primary_key(Relation& table, const Node& constraint, const std::vector<std::string_view>& names) {
-  TRY_STATUS(constraint.expect_only({"contype", "conname", "keys"}));
+  TRY_STATUS(expect_only(constraint, {"contype", "conname", "keys"}));
   if (!table.primary_key.empty())
     return sql_error(sqlstate::invalid_table_definition, "multiple primary keys for table \"{}\" are not allowed",
                      table.name);
@@ -189,7 +188,7 @@ SqlResult<Relation::Kind> kind_named(const Node& statement, std::string_view obj
 }
 
 SqlStatus add_column(Context& context, Relation& table, const Node& definition, std::string_view text) {
-  TRY_STATUS(definition.expect_only({"colname", "typeName", "is_local", "constraints", "collClause"}));
+  TRY_STATUS(expect_only(definition, {"colname", "typeName", "is_local", "constraints", "collClause"}));
   if (table.columns.size() == columns_max)
     return sql_error(sqlstate::too_many_columns, "tables can have at most {} columns", columns_max);
   if (definition["collClause"]) TRY_STATUS(check_collation(definition["collClause"]));
@@ -229,7 +228,7 @@ std::string altered_default_text(std::string_view text, const Node& expression) 
 }
 
 SqlResult<Statement> bind_create_table(Context& context, const Node& create, std::string_view text) {
-  TRY_STATUS(create.expect_only({"relation", "tableElts", "options", "oncommit", "if_not_exists"}));
+  TRY_STATUS(expect_only(create, {"relation", "tableElts", "options", "oncommit", "if_not_exists"}));
   if (create["oncommit"].text() != "ONCOMMIT_NOOP") return unsupported(create, "ON COMMIT");
   TRY(Relation table, new_relation(context, Relation::Kind::table, create["relation"], create["options"]));
   const std::vector<Node> elements = create["tableElts"].items();
@@ -251,8 +250,8 @@ SqlResult<Statement> bind_create_table(Context& context, const Node& create, std
 
 SqlResult<Statement> bind_create_table_as(Context& context, const Node& create) {
   const Node into = create["into"];
-  TRY_STATUS(create.expect_only({"query", "into", "objtype", "if_not_exists"}));
-  TRY_STATUS(into.expect_only({"rel", "colNames", "options", "onCommit", "skipData"}));
+  TRY_STATUS(expect_only(create, {"query", "into", "objtype", "if_not_exists"}));
+  TRY_STATUS(expect_only(into, {"rel", "colNames", "options", "onCommit", "skipData"}));
   if (create["query"].kind() != "SelectStmt") return unsupported(create, "EXECUTE");
   TRY(Relation table, new_relation(context, Relation::Kind::table, into["rel"], into["options"]));
   if (!table.options.empty() && !names_iceberg(table))
@@ -275,10 +274,10 @@ SqlResult<Statement> bind_create_view(Context& context, const Node& create, std:
   const bool is_plain = create.kind() == "ViewStmt";
   if (is_plain && create["withCheckOption"].text() != "NO_CHECK_OPTION")
     return unsupported(create, "WITH CHECK OPTION");
-  TRY_STATUS(create.expect_only(
-      {"view", "aliases", "query", "options", "withCheckOption", "into", "objtype", "if_not_exists"}));
+  TRY_STATUS(expect_only(
+      create, {"view", "aliases", "query", "options", "withCheckOption", "into", "objtype", "if_not_exists"}));
   const Node into = create["into"];
-  TRY_STATUS(into.expect_only({"rel", "colNames", "options", "onCommit"}));
+  TRY_STATUS(expect_only(into, {"rel", "colNames", "options", "onCommit"}));
   const Node name = is_plain ? create["view"] : into["rel"];
   const Relation::Kind kind = is_plain ? Relation::Kind::view : Relation::Kind::materialized_view;
   TRY(Relation view, new_relation(context, kind, name, (is_plain ? create : into)["options"]));
@@ -324,7 +323,7 @@ SqlResult<Statement> bind_drop(Context& context, const Node& drop) {
 }
 
 SqlResult<Statement> bind_refresh(Context& context, const Node& refresh) {
-  TRY_STATUS(refresh.expect_only({"relation", "concurrent"}));
+  TRY_STATUS(expect_only(refresh, {"relation", "concurrent"}));
   TRY(const auto view, context.find(refresh["relation"]));
   if (view->kind == Relation::Kind::materialized_view) return statement::Refresh{.view = view};
   return sql_error(sqlstate::wrong_object_type, "\"{}\" is not a materialized view", view->name);
@@ -336,7 +335,7 @@ bool names_view_procedure(const Node& statement) {
 }
 
 SqlResult<Statement> bind_view_procedure(Context& context, const Node& call) {
-  TRY_STATUS(call.expect_only({"funcname", "args", "funcformat"}));
+  TRY_STATUS(expect_only(call, {"funcname", "args", "funcformat"}));
   const std::vector<Node> arguments = call["args"].items();
   const std::string procedure(call["funcname"].items()[0].text());
   if (arguments.size() != 1) return sql_error(sqlstate::undefined_function, "procedure {} takes (view)", procedure);

@@ -51,7 +51,7 @@ uint32_t compare_sides(Graph& graph, uint32_t both, bool is_intersection) {
 }
 
 bool is_bare_set_operation(const Node& select) {
-  return select["larg"] && select.expect_only({"op", "all", "larg", "rarg", "limitOption"});
+  return select["larg"] && expect_only(select, {"op", "all", "larg", "rarg", "limitOption"});
 }
 
 SqlResult<Rows> bind_set_operation(Context& context, const Node& select, Enclosing enclosing) {
@@ -91,9 +91,9 @@ SqlResult<Expression> bind_test(Block& block, const Node& link, const Columns& c
 
 SqlResult<Rows> bind_query(Context& context, const Node& select, Enclosing enclosing) {
   TRY_STATUS(
-      select.expect_only({"distinctClause", "targetList", "fromClause", "whereClause", "groupClause", "groupDistinct",
-                          "havingClause", "windowClause", "valuesLists", "sortClause", "limitOffset", "limitCount",
-                          "limitOption", "withClause", "op", "all", "larg", "rarg"}));
+      expect_only(select, {"distinctClause", "targetList", "fromClause", "whereClause", "groupClause", "groupDistinct",
+                           "havingClause", "windowClause", "valuesLists", "sortClause", "limitOffset", "limitCount",
+                           "limitOption", "withClause", "op", "all", "larg", "rarg"}));
   if (context.query_depth == query_depth_max)
     return sql_error(sqlstate::statement_too_complex, "queries are nested more than {} deep", query_depth_max);
   const size_t outer_tables = context.common_tables.size();

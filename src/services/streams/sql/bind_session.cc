@@ -49,7 +49,7 @@ SqlResult<Statement> bind_transaction(const Node& transaction) {
                                                                              {"TRANS_STMT_ROLLBACK_TO", rollback_to}};
   for (const auto& [name, kind] : kinds) {
     if (name != transaction["kind"].text()) continue;
-    TRY_STATUS(transaction.expect_only({"kind", "options", "savepoint_name"}));
+    TRY_STATUS(expect_only(transaction, {"kind", "options", "savepoint_name"}));
     Transaction result{.kind = kind, .savepoint = std::string(transaction["savepoint_name"].text())};
     read_transaction_modes(transaction["options"], result);
     return result;
@@ -73,7 +73,7 @@ SqlResult<Statement> bind_set(const Node& set) {
 }
 
 SqlResult<Statement> bind_fetch(const Node& fetch) {
-  TRY_STATUS(fetch.expect_only({"direction", "howMany", "portalname"}));
+  TRY_STATUS(expect_only(fetch, {"direction", "howMany", "portalname"}));
   const int64_t count = fetch["howMany"].integer();
   // FETCH 0 repeats the current row.
   if (fetch["direction"].text() != "FETCH_FORWARD" || count <= 0)

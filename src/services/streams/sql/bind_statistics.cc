@@ -38,7 +38,7 @@ bool is_statistic_of_pairs(std::string_view name) { return name == "regr_count" 
 
 SqlResult<Expression> bind_statistic(Block& block, const Node& call, std::string_view name) {
   Context& context = block.context;
-  TRY_STATUS(call.expect_only({"funcname", "args", "agg_filter", "over", "funcformat"}));
+  TRY_STATUS(expect_only(call, {"funcname", "args", "agg_filter", "over", "funcformat"}));
   TRY(const Clause inside, call["over"] ? window_arguments_clause(block) : aggregate_arguments_clause(block));
   const Clause outside = std::exchange(block.clause, inside);
   TRY(const Expressions pair, bind_pair(block, call, name));

@@ -122,7 +122,7 @@ class WindowBinder {
       return sql_error(sqlstate::wrong_object_type,
                        "OVER specified, but {} is not a window function nor an aggregate function", name_);
     }
-    TRY_STATUS(call_.expect_only({"funcname", "args", "over", "funcformat"}));
+    TRY_STATUS(expect_only(call_, {"funcname", "args", "over", "funcformat"}));
     if (arguments.size() < function->arguments_min || arguments.size() > function->arguments_max)
       return wrong_arguments();
     op::Window::Call& call = window_.call;

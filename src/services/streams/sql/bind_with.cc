@@ -72,7 +72,7 @@ SqlStatus bind_common_table(Context& context, const Node& item, size_t index, bo
   const Node query = item["ctequery"];
   if (query.kind() != "SelectStmt") return unsupported(item, "a statement that writes in WITH");
   if (is_recursive && query["op"].text() == "SETOP_UNION" &&
-      query.expect_only({"op", "all", "larg", "rarg", "limitOption"}))
+      expect_only(query, {"op", "all", "larg", "rarg", "limitOption"}))
     return bind_recursion(context, item, index, enclosing);
   TRY(Rows rows, bind_query(context, query, enclosing));
   if (!is_recursive) context.common_tables.push_back({.name = std::string(item["ctename"].text())});
@@ -87,7 +87,7 @@ SqlStatus bind_with(Context& context, const Node& clause, Enclosing enclosing) {
   size_t index = context.common_tables.size();
   std::set<std::string_view> names;
   for (const Node& item : items) {
-    TRY_STATUS(item.expect_only({"ctename", "aliascolnames", "ctematerialized", "ctequery"}));
+    TRY_STATUS(expect_only(item, {"ctename", "aliascolnames", "ctematerialized", "ctequery"}));
     const std::string_view name = item["ctename"].text();
     if (!names.insert(name).second)
       return error_at(item,

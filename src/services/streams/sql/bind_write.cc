@@ -38,7 +38,7 @@ class WriteBinder {
   SqlResult<Statement> insert() {
     TRY(targets_, target_columns(*table_, statement_["cols"]));
     const Node select = statement_["selectStmt"];
-    const bool is_plain_values = select["valuesLists"] && select.expect_only({"valuesLists", "limitOption", "op"});
+    const bool is_plain_values = select["valuesLists"] && expect_only(select, {"valuesLists", "limitOption", "op"});
     TRY(const uint32_t rows, !select || is_plain_values ? inserted_values(select) : inserted_query(select));
     const Node conflict = statement_["onConflictClause"];
     if (conflict) TRY_STATUS(check_conflict_target(conflict));
@@ -157,7 +157,7 @@ class WriteBinder {
       return error_at(conflict, sql_error(sqlstate::syntax_error,
                                           "ON CONFLICT DO UPDATE requires inference specification or constraint name"));
     if (!target) return {};
-    TRY_STATUS(target.expect_only({"indexElems", "conname"}));
+    TRY_STATUS(expect_only(target, {"indexElems", "conname"}));
     std::set<std::string_view> named, key;
     for (const Node& element : target["indexElems"].items()) named.insert(element["name"].text());
     for (const uint32_t place : table_->primary_key) key.insert(table_->columns[place].name);
@@ -277,8 +277,8 @@ class WriteBinder {
 }  // namespace
 
 SqlResult<Statement> bind_insert(Context& context, const Node& insert) {
-  TRY_STATUS(insert.expect_only(
-      {"relation", "cols", "selectStmt", "onConflictClause", "returningList", "withClause", "override"}));
+  TRY_STATUS(expect_only(
+      insert, {"relation", "cols", "selectStmt", "onConflictClause", "returningList", "withClause", "override"}));
   TRY(auto table, writable_table(context, insert["relation"], "insert into"));
   WriteBinder binder(context, insert, std::move(table));
   TRY_STATUS(bind_with(context, insert["withClause"], {}));
@@ -286,7 +286,7 @@ SqlResult<Statement> bind_insert(Context& context, const Node& insert) {
 }
 
 SqlResult<Statement> bind_change(Context& context, const Node& change) {
-  TRY_STATUS(change.expect_only({"relation", "targetList", "whereClause", "returningList", "withClause"}));
+  TRY_STATUS(expect_only(change, {"relation", "targetList", "whereClause", "returningList", "withClause"}));
   const bool is_update = change.kind() == "UpdateStmt";
   TRY(auto table, writable_table(context, change["relation"], is_update ? "update" : "delete from"));
   WriteBinder binder(context, change, std::move(table));

@@ -33,7 +33,7 @@ SqlStatus add_set_column(Context& context, std::string_view function, Expression
 SqlStatus add_set_columns(Block& block, const Node& call, std::string_view name, SetColumns& columns) {
   if (call["agg_star"] || call["agg_distinct"] || call["agg_filter"] || call["agg_order"])
     return sql_error(sqlstate::wrong_object_type, "{} is not an aggregate function", name);
-  TRY_STATUS(call.expect_only({"funcname", "args", "funcformat"}));
+  TRY_STATUS(expect_only(call, {"funcname", "args", "funcformat"}));
   TRY(Expressions arguments, bind_list(block, call["args"]));
   const std::string function = with_jsonb_prefix(name);
   if (function == "unnest" && arguments.size() > 1) {
@@ -96,7 +96,7 @@ class SetItemBinder {
                .clause = {.name = "functions in FROM"}} {}
 
   SqlResult<Source> bind_all(bool keeps_left) {
-    TRY_STATUS(item_.expect_only({"functions", "alias", "lateral", "ordinality", "is_rowsfrom", "coldeflist"}));
+    TRY_STATUS(expect_only(item_, {"functions", "alias", "lateral", "ordinality", "is_rowsfrom", "coldeflist"}));
     const std::vector<Node> calls = calls_of_item(item_);
     for (const Node& call : calls) TRY_STATUS(located(call, add_call(call)));
     const bool reads_rows = std::ranges::any_of(columns_.arrays, has_columns);
@@ -148,7 +148,7 @@ class SetItemBinder {
   /// Whether bind_table_function() takes it, whose plans need no arrays.
   bool is_listed_series() const {
     const Expression& array = columns_.arrays[0];
-    return item_.expect_only({"functions", "alias"}) && is_call(array, "generate_series") &&
+    return expect_only(item_, {"functions", "alias"}) && is_call(array, "generate_series") &&
            element_of(array.type) != Type::numeric;
   }
 

@@ -1,6 +1,7 @@
 // Statements whose names and types are resolved, and whose queries are planned.
 #pragma once
 
+#include "front/sql/copy_data.h"
 #include "services/streams/sql/catalog.h"
 #include "services/streams/types/zone.h"
 
@@ -15,12 +16,7 @@ struct Query {
   std::vector<std::shared_ptr<const Relation>> uses{};
 };
 
-struct CopyFormat {
-  enum class Kind : uint8_t { text, csv, binary };
-  Kind kind = Kind::text;
-  char delimiter = '\t', quote = '"', escape = '"';
-  std::string null = "\\N";
-  bool has_header = false;
+struct CopyFormat : postgres_sql::CopyDialect {
   Zone zone{};  // the session's
 };
 

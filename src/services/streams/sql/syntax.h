@@ -1,43 +1,17 @@
-// The tree of PostgreSQL's parser. Kinds and fields are named as in libpg_query's pg_query.proto.
+// The syntax tree of a statement, and errors that point at its nodes.
 #pragma once
 
-#include <boost/json/fwd.hpp>
-
+#include "front/sql/syntax_tree.h"
+#include "front/sql/tokens.h"
 #include "services/streams/sql/bind.h"
 
 namespace asterism::streams {
 
 namespace sql {
 
-/// A view of a node, a list or a scalar, valid as long as its Syntax. What is absent reads as empty, zero or false.
-class Node {
- public:
-  Node() = default;
-  Node(const boost::json::value* value, std::string_view source);
-
-  explicit operator bool() const { return value_ != nullptr; }
-  /// "SelectStmt". Empty in a field that can hold only one kind.
-  std::string_view kind() const { return kind_; }
-  Node operator[](std::string_view field) const;
-  /// Of a list.
-  std::vector<Node> items() const;
-
-  /// Of a string, an enum, or a node String or Float.
-  std::string_view text() const;
-  int64_t integer() const;
-  /// Of a node A_Const, or DefElem, that holds an integer.
-  int64_t integer_constant() const;
-  /// As SqlError::position.
-  uint32_t position() const;
-
-  /// Errors: feature_not_supported, if the node has a field that is neither among `known` nor its location.
-  SqlStatus expect_only(std::initializer_list<std::string_view> known) const;
-
- private:
-  const boost::json::value* value_ = nullptr;
-  std::string_view kind_;
-  std::string_view source_;  // the whole text that was parsed
-};
+using postgres_sql::is_keyword;
+using postgres_sql::Node;
+using postgres_sql::Tokens;
 
 /// For what is left to the real PostgreSQL.
 inline constexpr std::string_view attach_hint =
@@ -46,6 +20,9 @@ inline constexpr std::string_view attach_hint =
 std::unexpected<SqlError> error_at(const Node& node, std::unexpected<SqlError> error, std::string_view hint = {});
 /// "`what` is not supported".
 std::unexpected<SqlError> unsupported(const Node& node, std::string_view what, std::string_view hint = {});
+
+/// Errors: feature_not_supported, if the node has a field that is neither among `known` nor its location.
+SqlStatus expect_only(const Node& node, std::initializer_list<std::string_view> known);
 
 /// Gives an error without a position that of the node.
 template <class T>

@@ -3,7 +3,6 @@
 
 #include "services/streams/dataflow/dataflow.h"
 #include "services/streams/dataflow/timed.h"
-#include "services/streams/sql/tokens.h"
 #include "services/streams/sql/windows.h"
 
 namespace asterism::streams::sql {
@@ -17,10 +16,10 @@ constexpr size_t stored_series_rows_max = 10'000;
 }  // namespace
 
 SqlResult<TableCall> table_call_of(const Node& item) {
-  TRY_STATUS(item.expect_only({"functions", "alias"}));
+  TRY_STATUS(expect_only(item, {"functions", "alias"}));
   const Node call = item["functions"].items()[0].items()[0];
   if (call.kind() != "FuncCall") return unsupported(call, "this expression in FROM");
-  TRY_STATUS(call.expect_only({"funcname", "args", "funcformat"}));
+  TRY_STATUS(expect_only(call, {"funcname", "args", "funcformat"}));
   TRY(const std::string_view name, located(call, built_in_name(call["funcname"])));
   return TableCall{.node = call, .name = name, .arguments = call["args"].items()};
 }

@@ -77,7 +77,7 @@ SqlResult<LimitedType> element_type_of(const Node& name) {
   static constexpr std::string_view absent[] = {"timetz", "regclass", "regtype", "regproc", "regnamespace",
                                                 "inet",   "cidr",     "money",   "bit",     "varbit",
                                                 "xml",    "macaddr",  "point",   "tsvector"};
-  TRY_STATUS(name.expect_only({"names", "typmods", "typemod", "arrayBounds"}));
+  TRY_STATUS(expect_only(name, {"names", "typmods", "typemod", "arrayBounds"}));
   const std::vector<Node> parts = name["names"].items();
   const std::string_view last = parts.back().text();
   if (std::ranges::count(serial, last) > 0) return unsupported(name, "type serial", "There are no sequences.");

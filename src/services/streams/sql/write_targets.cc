@@ -39,7 +39,7 @@ SqlResult<std::vector<uint32_t>> target_columns(const Relation& table, const Nod
   for (uint32_t place = 0; !list && place < table.columns.size(); ++place)
     if (!table.columns[place].is_hidden) places.push_back(place);
   for (const Node& item : list.items()) {
-    TRY_STATUS(item.expect_only({"sval", "name", "val"}));
+    TRY_STATUS(expect_only(item, {"sval", "name", "val"}));
     const std::string_view name = item.kind() == "String" ? item.text() : item["name"].text();
     const auto place =
         static_cast<uint32_t>(std::ranges::find(table.columns, name, &Column::name) - table.columns.begin());

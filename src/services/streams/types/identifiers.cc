@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "engine/base/ascii.h"
+#include "front/sql/tokens.h"
 
 namespace asterism::streams {
 
@@ -23,22 +24,7 @@ std::string quoted_identifier(std::string_view name) {
   const auto is_plain = [](char c) { return (c >= 'a' && c <= 'z') || is_digit(c) || c == '_'; };
   const bool is_word = !name.empty() && !is_digit(name[0]) && std::ranges::all_of(name, is_plain);
   if (is_word && !sql_keywords.contains(" " + std::string(name) + " ")) return std::string(name);
-  std::string quoted = "\"";
-  for (const char c : name) quoted.append(c == '"' ? 2 : 1, c);
-  return quoted + '"';
-}
-
-/// `text` begins with the opening quote.
-static std::optional<std::string> take_quoted_identifier(std::string_view& text) {
-  std::string name;
-  while (text.starts_with('"')) {
-    const size_t end = text.find('"', 1);
-    if (end == std::string_view::npos) return std::nullopt;
-    name += text.substr(1, end - 1);
-    text.remove_prefix(end + 1);
-    if (text.starts_with('"')) name += '"';
-  }
-  return name;
+  return postgres_sql::in_quotes(name, '"');
 }
 
 std::optional<std::vector<std::string>> split_identifiers(std::string_view text, char separator) {
@@ -49,7 +35,9 @@ std::optional<std::vector<std::string>> split_identifiers(std::string_view text,
   for (skip_spaces(); names.size() < names_max; text.remove_prefix(1), skip_spaces()) {
     std::optional<std::string> name;
     if (text.starts_with('"')) {
-      name = take_quoted_identifier(text);
+      const std::string_view token = postgres_sql::Tokens(text).next();
+      name = postgres_sql::name_in_token(token);
+      text.remove_prefix(token.size());
     } else if (const std::string_view word = text.substr(0, text.find_first_of(ends)); !word.empty()) {
       name = folded(word);
       text.remove_prefix(word.size());

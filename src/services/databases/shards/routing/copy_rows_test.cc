@@ -33,7 +33,7 @@ void expect_divided(const CopyFormat& format, BytesView header, const std::vecto
 }  // namespace
 
 TEST(CopyRows, TextRowsGoByTheirUnescapedKeys) {
-  expect_divided({.key_place = 1, .key_kind = KeyKind::text}, "",
+  expect_divided({{}, 1, KeyKind::text}, "",
                  {{"ada", "1\tada\n"},
                   {"a\tb", "x\\\ty\ta\\tb\n"},
                   {"grace", "two\\\nlines\tgrace\tmore\n"},
@@ -42,12 +42,8 @@ TEST(CopyRows, TextRowsGoByTheirUnescapedKeys) {
 }
 
 TEST(CopyRows, QuotedLineEndsAndDelimitersOfCsvEndNothing) {
-  const CopyFormat csv{.kind = CopyFormat::Kind::csv,
-                       .delimiter = ',',
-                       .null = "",
-                       .has_header = true,
-                       .key_place = 1,
-                       .key_kind = KeyKind::text};
+  const CopyFormat csv{
+      {.kind = CopyFormat::Kind::csv, .delimiter = ',', .null = "", .has_header = true}, 1, KeyKind::text};
   expect_divided(csv, "note,name\r\n",
                  {{"ada", "\"a,\r\nb\",ada\r\n"},
                   {"o\"neil", "x,\"o\"\"neil\"\r\n"},

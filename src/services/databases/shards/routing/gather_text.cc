@@ -3,7 +3,6 @@
 #include <fmt/ranges.h>
 
 #include "engine/base/contains.h"
-#include "services/databases/shards/routing/tokens.h"
 
 namespace asterism::databases::shards {
 

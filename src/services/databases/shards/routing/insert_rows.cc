@@ -1,7 +1,5 @@
 #include "services/databases/shards/routing/insert_rows.h"
 
-#include "services/databases/shards/routing/tokens.h"
-
 namespace asterism::databases::shards {
 
 namespace {
@@ -61,7 +59,7 @@ std::optional<InsertRows> InsertRows::of(const Statement& statement, Node insert
     return std::nullopt;
   for (size_t i = 0; i < keys.size(); ++i) {
     rows.rows_[i].has_default = !keys[i];
-    rows.rows_[i].term = KeyTerm::of(statement, keys[i], table.key_kind);
+    rows.rows_[i].term = KeyTerm::of(keys[i], table.key_kind);
   }
   rows.tail_ = statement.text.substr(end);
   const size_t width = source ? source["valuesLists"].items()[0].items().size() : 0;

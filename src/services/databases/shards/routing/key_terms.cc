@@ -1,7 +1,5 @@
 #include "services/databases/shards/routing/key_terms.h"
 
-#include "services/databases/shards/routing/tokens.h"
-
 namespace asterism::databases::shards {
 
 namespace {
@@ -15,19 +13,14 @@ bool keeps_value(Node type, KeyKind kind) {
   return is_built_in && !type["typmods"] && !type["arrayBounds"] && is_of_kind(kind, names.back().text());
 }
 
-/// libpg_query 15-4.0.0 prints only positive integers, so the others are read from the text.
-std::string digits_of(const Statement& statement, Node constant) {
+std::string digits_of(Node constant) {
   if (constant["fval"]) return std::string(constant["fval"]["fval"].text());
-  if (!constant["ival"]) return "";
-  if (const Node printed = constant["ival"]["ival"]) return std::to_string(printed.integer());
-  Tokens tokens(statement.text, statement.place_of(constant));
-  const std::string first(tokens.next());
-  return first == "-" ? first + std::string(tokens.next()) : first;
+  return constant["ival"] ? std::to_string(constant.integer_constant()) : "";
 }
 
 }  // namespace
 
-std::optional<KeyTerm> KeyTerm::of(const Statement& statement, Node expression, KeyKind kind) {
+std::optional<KeyTerm> KeyTerm::of(Node expression, KeyKind kind) {
   while (expression.kind() == "TypeCast" && keeps_value(expression["typeName"], kind)) expression = expression["arg"];
   if (expression.kind() == "ParamRef" && expression["number"].integer() > 0)
     return KeyTerm{.kind = kind, .parameter = static_cast<size_t>(expression["number"].integer())};
@@ -35,7 +28,7 @@ std::optional<KeyTerm> KeyTerm::of(const Statement& statement, Node expression, 
   if (expression["isnull"]) return KeyTerm{.kind = kind, .text = "NULL"};
   const Node quoted = expression["sval"];
   if (!quoted && kind != KeyKind::integer) return std::nullopt;
-  std::string text = quoted ? std::string(quoted["sval"].text()) : digits_of(statement, expression);
+  std::string text = quoted ? std::string(quoted["sval"].text()) : digits_of(expression);
   const std::optional<KeyHash> hash = hash_of_text(kind, text);
   if (!hash) return std::nullopt;
   // Each table that is joined with the key gets a copy.

@@ -20,7 +20,7 @@ struct KeyTerm {
   std::string text{};    // likewise
 
   /// None for any other expression, and for a value of another kind.
-  static std::optional<KeyTerm> of(const Statement& statement, Node expression, KeyKind kind);
+  static std::optional<KeyTerm> of(Node expression, KeyKind kind);
   /// None if the parameter is no value of the key's kind.
   std::optional<KeyHash> hash_with(const Arguments& arguments) const;
   /// For people. The key has a hash.

@@ -40,7 +40,7 @@ Table table_in(Node described) {
 Result<Layout> Layout::parse(std::string_view json) {
   boost::json::error_code malformed;
   const boost::json::value tree = boost::json::parse(json, malformed);
-  const Node root(&tree);
+  const Node root(&tree, {});
   if (!root["version"]) return fail(ErrorCode::corrupt, "the first shard does not describe its tables");
   Layout layout;
   layout.version = root["version"].integer();

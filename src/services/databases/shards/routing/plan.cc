@@ -3,7 +3,6 @@
 #include "engine/base/ascii.h"
 #include "engine/base/contains.h"
 #include "services/databases/shards/routing/gather_text.h"
-#include "services/databases/shards/routing/tokens.h"
 
 namespace asterism::databases::shards {
 
@@ -66,7 +65,7 @@ class Planner {
 
  private:
   Plan plan_query(Node query) const {
-    const Result<TableUses> uses = find_table_uses(statement_, query, layout_);
+    const Result<TableUses> uses = find_table_uses(query, layout_);
     if (!uses) return refused_plan(fail(uses.error()));
     const auto names = [&](Table::Kind kind) {
       return std::ranges::any_of(uses->tables, [&](const TableUse& use) { return use.is(kind); });
@@ -162,7 +161,7 @@ class Planner {
 
   std::optional<InsertSelection> select_for_insert(Node insert, const TableUses& all) const {
     const Node query = insert["selectStmt"];
-    const TableUses uses = find_table_uses(statement_, query, layout_).value_or(TableUses());
+    const TableUses uses = find_table_uses(query, layout_).value_or(TableUses());
     // ON CONFLICT runs on each shard, so it must name no table.
     if (!query || uses.tables.size() + 1 != all.tables.size() || uses.locks_rows) return std::nullopt;
     const bool gathers = std::ranges::any_of(uses.tables, [](const TableUse& use) { return use.is(distributed); });

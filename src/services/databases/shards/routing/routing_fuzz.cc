@@ -1,7 +1,6 @@
 // Planning takes any statement, and the decoders and the division of COPY take any bytes.
 #include "services/databases/shards/routing/controls.h"
 #include "services/databases/shards/routing/test_layout.h"
-#include "services/databases/shards/routing/tokens.h"
 #include "services/databases/shards/routing/type_ids.h"
 
 namespace {
@@ -29,14 +28,14 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const Parameter parameters[] = {{.value = bytes}, {.value = bytes, .format = 1}};
   for (const char* start : {"", "SELECT count(*) FROM b ", "INSERT INTO a VALUES ", "INSERT INTO a ", "COPY a "})
     plan_text(start + bytes.substr(0, bytes.find('\0')), {.parameters = parameters});
-  (void)estimate_depth(bytes);
+  (void)postgres_sql::check_tree_size(bytes, postgres_sql::ColumnLists::rejected);
   (void)ParseRequest::decode(bytes);
   (void)BindRequest::decode(bytes);
   (void)Subject::decode(bytes);
   (void)TypeIds("1 a", "2 a").for_client(bytes);
   (void)hash_of_text(KeyKind::uuid, bytes);
   for (const CopyFormat::Kind kind : {CopyFormat::Kind::text, CopyFormat::Kind::csv, CopyFormat::Kind::binary}) {
-    CopyRows rows({.kind = kind, .escape = '\\', .key_place = 1}, test_layout().map);
+    CopyRows rows({{.kind = kind, .escape = '\\'}, 1}, test_layout().map);
     if (rows.add(bytes.substr(0, size / 2)) && rows.add(bytes.substr(size / 2))) rows.finish();
   }
   return 0;

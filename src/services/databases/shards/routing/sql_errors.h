@@ -10,8 +10,8 @@ inline constexpr std::string_view not_supported = "0A000", protocol_violation = 
                                   no_transaction = "25P01", failed_transaction = "25P02", no_statement = "26000",
                                   no_portal = "34000", no_savepoint = "3B001", deadlock = "40P01", syntax = "42601",
                                   duplicate_portal = "42P03", duplicate_statement = "42P05", over_limit = "54000",
-                                  too_complex = "54001", cancelled = "57014", not_in_repertoire = "22021",
-                                  connection_failure = "08006", shard_unavailable = "58000";
+                                  too_complex = "54001", cancelled = "57014", connection_failure = "08006",
+                                  shard_unavailable = "58000";
 }  // namespace state
 
 /// The body of an ErrorResponse or a NoticeResponse.

@@ -48,7 +48,7 @@ bool is_equals_sign(Node names) {
 /// with another table's lets that be replaced too.
 class UseFinder {
  public:
-  UseFinder(const Statement& statement, const Layout& layout) : statement_(statement), layout_(layout) {}
+  explicit UseFinder(const Layout& layout) : layout_(layout) {}
 
   Result<TableUses> find(Node query) && {
     visit_query(query, nullptr);
@@ -124,7 +124,7 @@ class UseFinder {
     for (const Node& key : inserted_keys(insert, table)) {
       // An outer join can make the key NULL, which the shard's check then refuses.
       if (const size_t from = source_named(key, source); from != no_use) add_equality(from, target);
-      const std::optional<KeyTerm> term = KeyTerm::of(statement_, key, table.key_kind);
+      const std::optional<KeyTerm> term = KeyTerm::of(key, table.key_kind);
       if (!term) return;
       keys.push_back(*term);
     }
@@ -218,7 +218,7 @@ class UseFinder {
       TableUse& use = uses_.tables[item.use];
       std::vector<KeyTerm> keys;
       for (const Node& value : values)
-        if (const auto term = KeyTerm::of(statement_, value, use.table->key_kind)) keys.push_back(*term);
+        if (const auto term = KeyTerm::of(value, use.table->key_kind)) keys.push_back(*term);
       if (keys.size() == values.size() && (use.keys.empty() || keys.size() < use.keys.size()))
         use.keys = std::move(keys);
     }
@@ -246,7 +246,6 @@ class UseFinder {
     if (uses_.tables[from].table->key_kind == uses_.tables[to].table->key_kind) equalities_.push_back({from, to});
   }
 
-  const Statement& statement_;
   const Layout& layout_;
   TableUses uses_;
   Status status_;
@@ -258,9 +257,7 @@ class UseFinder {
 
 }  // namespace
 
-Result<TableUses> find_table_uses(const Statement& statement, Node query, const Layout& layout) {
-  return UseFinder(statement, layout).find(query);
-}
+Result<TableUses> find_table_uses(Node query, const Layout& layout) { return UseFinder(layout).find(query); }
 
 size_t inserted_key_place(Node insert, const Table& table) {
   if (!insert["cols"]) return std::ranges::find(table.columns, table.key) - table.columns.begin();

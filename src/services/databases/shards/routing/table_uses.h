@@ -23,8 +23,8 @@ struct TableUses {
   bool locks_rows = false;
 };
 
-/// `query`: a SELECT, INSERT, UPDATE, DELETE or MERGE within the statement. Errors: those of Layout::find().
-Result<TableUses> find_table_uses(const Statement& statement, Node query, const Layout& layout);
+/// `query`: a SELECT, INSERT, UPDATE, DELETE or MERGE. Errors: those of Layout::find().
+Result<TableUses> find_table_uses(Node query, const Layout& layout);
 
 /// For each row of an INSERT's VALUES, or for the list of its SELECT, the expression of the key. An absent one stands
 /// for the default. No rows: the statement has another form.

@@ -1,8 +1,9 @@
-#include "services/streams/sql/tokens.h"
+#include "front/sql/tokens.h"
 
+#include <fmt/core.h>
 #include <gtest/gtest.h>
 
-namespace asterism::streams::sql {
+namespace asterism::postgres_sql {
 namespace {
 
 std::string split(std::string_view text) {
@@ -38,24 +39,32 @@ TEST(SqlTokens, EndsWithTheText) {
   for (const char* text : {"'a", "E'\\", "\"", "$a$ b", "$"}) EXPECT_EQ(split(text), fmt::format("<{}>", text));
 }
 
-TEST(SqlTokens, CommasAndSemicolonsEndChains) {
-  std::string list, statements, chain;
-  for (size_t i = 0; i <= chained_tokens_max; ++i) {
-    list += "(a + b), ";
-    statements += "SELECT 1 UNION SELECT 2; ";
-    chain += "1, 2 UNION SELECT ";
-  }
-  EXPECT_TRUE(check_tree_size(list).has_value());
-  EXPECT_TRUE(check_tree_size(statements).has_value());
-  EXPECT_EQ(check_tree_size(chain).error().state, sqlstate::statement_too_complex);
-  EXPECT_EQ(check_tree_size(std::string(tokens_max + 1, ',')).error().state, sqlstate::program_limit_exceeded);
+TEST(SqlTokens, ContinuesAStringWithEscapesOnlyOnALaterLine) {
+  EXPECT_EQ(split("E'a'\n'\\';';"), "<E'a'\n'\\';'><;>");
+  EXPECT_EQ(split("E'a' '\\';"), "<E'a'><'\\'><;>");
 }
 
-TEST(SqlTokens, RefusesOnlyListsOfAssignedColumns) {
-  EXPECT_FALSE(check_tree_size("WITH w AS (UPDATE t SET (a, b) = (1, 2)) SELECT").has_value());
-  EXPECT_TRUE(check_tree_size("UPDATE t SET a = 1 WHERE (a, b) = (1, 2)").has_value());
-  EXPECT_TRUE(check_tree_size("SELECT 1, (a, b) = (1, 2)").has_value());
+TEST(SqlTokens, StayWithinATextThatIsCutAnywhere) {
+  const std::string whole = "select E'\\'' /* /**/ */ $x$ $x$, \"a\"\"\" -- z";
+  for (size_t size = 0; size <= whole.size(); ++size) {
+    Tokens tokens(std::string_view(whole).substr(0, size));
+    while (!tokens.next().empty()) ASSERT_LE(tokens.end(), size);
+    EXPECT_EQ(tokens.end(), size);
+  }
+}
+
+TEST(SqlTokens, SkipsAllKeywordsOrNone) {
+  Tokens tokens(" /* a /* b */ */Create--x\n\tDATABASE\"q\"");
+  EXPECT_FALSE(tokens.skip({"create", "table"}));
+  EXPECT_TRUE(tokens.skip({"create", "database"}));
+  EXPECT_EQ(tokens.next(), "\"q\"");
+}
+
+TEST(SqlTokens, NamesAreFoldedOrUnquoted) {
+  EXPECT_EQ(name_in_token("Größe$1"), "größe$1");
+  EXPECT_EQ(name_in_token(in_quotes("\"A.b\"", '"')), "\"A.b\"");
+  for (const char* other : {"", "1", ";", "'a'", "e'a'", "\"a", "\"a\"\""}) EXPECT_FALSE(name_in_token(other)) << other;
 }
 
 }  // namespace
-}  // namespace asterism::streams::sql
+}  // namespace asterism::postgres_sql
