@@ -1,5 +1,5 @@
 asterism_folder(front DEPENDS cluster LIBRARIES Boost::json OpenSSL::Crypto WITHOUT command formats sql
-                COLD config postgres http/json_members)
+                COLD config postgres http/json_members HOT postgres/requests)
 find_library(UTF8PROC_LIBRARY utf8proc REQUIRED)
 target_link_libraries(asterism_front PRIVATE Boost::url ${UTF8PROC_LIBRARY})
 

@@ -4,21 +4,6 @@ namespace asterism::streams::postgres {
 
 namespace {
 
-template <class Write>
-Bytes encoded(char type, const Write& write) {
-  Bytes bytes;
-  {
-    MessageWriter message(bytes, type);
-    write(message);
-  }
-  return bytes;
-}
-
-void write_formats(MessageWriter& message, const std::vector<bool>& is_binary) {
-  message.u16_be(static_cast<uint16_t>(is_binary.size()));
-  for (const bool each : is_binary) message.u16_be(each ? 1 : 0);
-}
-
 SqlError read_report(ByteReader& in) {
   SqlError report("", "");
   for (uint8_t code = in.u8(); code != 0; code = in.u8()) {
@@ -33,53 +18,22 @@ SqlError read_report(ByteReader& in) {
 }  // namespace
 
 Bytes encode_query(std::string_view text) {
-  return encoded(frontend::query, [&](MessageWriter& message) { message.text(text); });
-}
-
-Bytes encode(const Parse& parse) {
-  return encoded(frontend::parse, [&](MessageWriter& message) {
-    message.text(parse.statement);
-    message.text(parse.text);
-    message.u16_be(static_cast<uint16_t>(parse.parameter_oids.size()));
-    for (const uint32_t oid : parse.parameter_oids) message.u32_be(oid);
-  });
-}
-
-Bytes encode(const Bind& bind) {
-  return encoded(frontend::bind, [&](MessageWriter& message) {
-    message.text(bind.portal);
-    message.text(bind.statement);
-    write_formats(message, bind.binary_parameters);
-    message.u16_be(static_cast<uint16_t>(bind.values.size()));
-    for (const std::optional<BytesView>& value : bind.values) {
-      message.u32_be(value ? static_cast<uint32_t>(value->size()) : null_length);
-      message.raw(value.value_or(""));
-    }
-    write_formats(message, bind.binary_results);
-  });
-}
-
-Bytes encode(const Execute& execute) {
-  return encoded(frontend::execute, [&](MessageWriter& message) {
-    message.text(execute.portal);
-    message.u32_be(static_cast<uint32_t>(execute.rows_max.value_or(0)));
-  });
-}
-
-Bytes encode(char type, const Target& target) {
-  return encoded(type, [&](MessageWriter& message) {
-    message.u8(target.is_portal ? 'P' : 'S');
-    message.text(target.name);
-  });
+  Bytes bytes;
+  append_query(bytes, text);
+  return bytes;
 }
 
 Bytes encode_sync() {
-  return encoded(frontend::sync, [](MessageWriter&) {});
+  Bytes bytes;
+  append_message(bytes, frontend::sync);
+  return bytes;
 }
 
 Bytes encode_extended_query(std::string_view text, const TextRow& parameters) {
-  return encode(Parse{.statement = "", .text = text}) + encode(Bind{.values = {parameters.begin(), parameters.end()}}) +
-         encode(frontend::describe, {.is_portal = true, .name = ""}) + encode(Execute());
+  BindRequest bind;
+  for (const std::optional<std::string>& value : parameters) bind.parameters.push_back({.value = value});
+  return encode(ParseRequest{.name = "", .text = text}) + encode(bind) +
+         encode(Subject{.kind = Subject::portal, .name = ""}, frontend::describe) + encode(ExecuteRequest());
 }
 
 SqlStatus Reply::add(const Message& message) {

@@ -8,11 +8,13 @@ namespace asterism::streams::postgres {
 using TextRow = std::vector<std::optional<std::string>>;
 
 Bytes encode_query(std::string_view text);
-Bytes encode(const Parse& parse);
-Bytes encode(const Bind& bind);
-Bytes encode(const Execute& execute);
-/// `type`: frontend::describe or frontend::close.
-Bytes encode(char type, const Target& target);
+/// A Subject needs the `type` frontend::describe or frontend::close.
+template <class Request>
+Bytes encode(const Request& request, auto... type) {
+  Bytes bytes;
+  request.append_to(bytes, type...);
+  return bytes;
+}
 Bytes encode_sync();
 /// Parse, Bind, Describe and Execute of the unnamed statement, as libpq sends them; without Sync.
 Bytes encode_extended_query(std::string_view text, const TextRow& parameters);

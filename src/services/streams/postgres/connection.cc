@@ -22,15 +22,16 @@ constexpr Duration farewell_limit = 1s;
 /// Between two tries of a role that is over its limit of requests.
 constexpr Duration throttle_pause = 10ms;
 
-SqlResult<Row> decode_values(const std::vector<uint32_t>& oids, const Bind& bind, const Zone& zone) {
-  if (bind.values.size() != oids.size())
+SqlResult<Row> decode_values(const std::vector<uint32_t>& oids, const BindRequest& bind, const Zone& zone) {
+  if (bind.parameters.size() != oids.size())
     return sql_error(sqlstate::protocol_violation,
                      "bind message supplies {} parameters, but prepared statement \"{}\" requires {}",
-                     bind.values.size(), bind.statement, oids.size());
+                     bind.parameters.size(), bind.statement, oids.size());
   Row values(oids.size());
   for (size_t i = 0; i < oids.size(); ++i) {
-    if (!bind.values[i]) continue;
-    TRY(values[i], decode_parameter(oids[i], bind.binary_parameters[i], *bind.values[i], &zone));
+    TRY(const bool is_binary, is_binary_format(bind.parameters[i].format));
+    if (!bind.parameters[i].value) continue;
+    TRY(values[i], decode_parameter(oids[i], is_binary, *bind.parameters[i].value, &zone));
   }
   return values;
 }
@@ -38,7 +39,7 @@ SqlResult<Row> decode_values(const std::vector<uint32_t>& oids, const Bind& bind
 /// All that a computation touches.
 struct BindWork {
   Bytes body;
-  Bind message{};  // points into the body
+  BindRequest message{};  // points into the body
   std::vector<uint32_t> oids{};
   Zone zone{};
   Row values{};
@@ -234,16 +235,15 @@ class Connection final : session::Client {
   }
 
   Task<SqlStatus> on_parse(Bytes body) {
-    CO_TRY(Parse parse, Parse::decode(body));
-    CO_TRY_STATUS(co_await session_.prepare(std::string(parse.statement), std::string(parse.text),
-                                            std::move(parse.parameter_oids)));
+    CO_TRY(ParseRequest parse, decode_request<ParseRequest>(body));
+    CO_TRY_STATUS(co_await session_.prepare(std::string(parse.name), std::string(parse.text), std::move(parse.types)));
     append_message(out(), backend::parse_complete);
     co_return SqlStatus();
   }
 
   Task<SqlStatus> on_bind(Bytes body) {
     const auto work = std::make_shared<BindWork>(BindWork{.body = std::move(body)});
-    CO_TRY(work->message, Bind::decode(work->body));
+    CO_TRY(work->message, decode_request<BindRequest>(work->body));
     CO_TRY(const auto prepared, session_.find_statement(std::string(work->message.statement)));
     work->oids = prepared->parameter_oids;
     work->zone = SessionFacts{.settings = session_.settings().values().get()}.zone();
@@ -256,16 +256,17 @@ class Connection final : session::Client {
     CO_TRY_STATUS(co_await session_.open_portal(name, prepared, std::move(work->values)));
     CO_TRY(const auto portal, session_.find_portal(name));
     if (portal->columns) {
-      CO_TRY(portal->is_binary, formats_for(work->message.binary_results, portal->columns->size()));
+      CO_TRY(portal->is_binary, formats_for(work->message, portal->columns->size()));
     }
     append_message(out(), backend::bind_complete);
     co_return SqlStatus();
   }
 
   Task<SqlStatus> on_execute(Bytes body) {
-    CO_TRY(const Execute execute, Execute::decode(body));
+    CO_TRY(const ExecuteRequest execute, decode_request<ExecuteRequest>(body));
     CO_TRY(const auto portal, session_.find_portal(std::string(execute.portal)));
-    session::Session::Execution execution{.rows_max = execute.rows_max};
+    session::Session::Execution execution;
+    if (static_cast<int32_t>(execute.rows_max) > 0) execution.rows_max = execute.rows_max;
     // The client gets no answer before its next message, so it does not wait for one.
     if (portal->is_write()) execution.is_last = co_await inbox_.next_type() == frontend::sync;
     CO_TRY(const std::optional<std::string> tag, co_await session_.execute(portal, execution));
@@ -277,8 +278,8 @@ class Connection final : session::Client {
   }
 
   SqlStatus on_describe(BytesView body) {
-    TRY(const Target target, Target::decode(body));
-    if (target.is_portal) {
+    TRY(const Subject target, decode_request<Subject>(body));
+    if (target.kind == Subject::portal) {
       TRY(const auto portal, session_.find_portal(std::string(target.name)));
       describe_result(portal->columns, portal->is_binary);
       return {};
@@ -297,8 +298,8 @@ class Connection final : session::Client {
   }
 
   SqlStatus on_close(BytesView body) {
-    TRY(const Target target, Target::decode(body));
-    if (target.is_portal)
+    TRY(const Subject target, decode_request<Subject>(body));
+    if (target.kind == Subject::portal)
       session_.close_portal(std::string(target.name));
     else
       session_.close_statement(std::string(target.name));

@@ -12,28 +12,6 @@ namespace {
 /// Of each text in an error.
 constexpr size_t report_bytes_max = 8 << 10;
 
-template <class Decoded>
-SqlResult<Decoded> if_whole(const ByteReader& in, std::string_view what, Decoded decoded) {
-  if (in.failed() || !in.at_end()) return sql_error(sqlstate::protocol_violation, "invalid {} message", what);
-  return decoded;
-}
-
-std::string_view read_name(ByteReader& in) {
-  const std::string_view name = read_text(in);
-  if (name.size() > object_name_bytes_max) in.fail();
-  return name;
-}
-
-std::vector<bool> read_formats(ByteReader& in) {
-  std::vector<bool> is_binary;
-  for (size_t left = in.u16_be(); left > 0 && !in.failed(); --left) {
-    const uint16_t format = in.u16_be();
-    if (format > 1) in.fail();
-    is_binary.push_back(format == 1);
-  }
-  return is_binary;
-}
-
 /// Spaces separate the words, unless a backslash precedes them.
 std::vector<std::string> option_words(std::string_view options) {
   std::vector<std::string> words(1);
@@ -73,44 +51,25 @@ SqlResult<std::vector<std::pair<std::string, std::string>>> decode_options(std::
 SqlResult<std::string_view> decode_text(BytesView body) {
   ByteReader in(body);
   const std::string_view text = read_text(in);
-  return if_whole(in, "text", text);
+  if (in.failed() || !in.at_end()) return sql_error(sqlstate::protocol_violation, "invalid text message");
+  return text;
 }
 
-SqlResult<Parse> Parse::decode(BytesView body) {
-  ByteReader in(body);
-  Parse parse{.statement = read_name(in), .text = read_text(in)};
-  for (size_t left = in.u16_be(); left > 0 && !in.failed(); --left) parse.parameter_oids.push_back(in.u32_be());
-  return if_whole(in, "Parse", std::move(parse));
+SqlResult<bool> is_binary_format(uint16_t format) {
+  if (format > 1) return sql_error(sqlstate::protocol_violation, "unsupported format code: {}", format);
+  return format == 1;
 }
 
-SqlResult<Bind> Bind::decode(BytesView body) {
-  ByteReader in(body);
-  Bind bind{.portal = read_name(in), .statement = read_name(in), .binary_parameters = read_formats(in)};
-  for (size_t left = in.u16_be(); left > 0 && !in.failed(); --left) bind.values.push_back(read_value(in));
-  bind.binary_results = read_formats(in);
-  TRY(bind.binary_parameters, formats_for(std::move(bind.binary_parameters), bind.values.size()));
-  return if_whole(in, "Bind", std::move(bind));
-}
-
-SqlResult<std::vector<bool>> formats_for(std::vector<bool> sent, size_t count) {
+SqlResult<std::vector<bool>> formats_for(const BindRequest& bind, size_t count) {
+  ByteReader in(bind.result_formats);
+  std::vector<bool> sent;
+  for (size_t left = in.u16_be(); left > 0; --left) {
+    TRY(const bool is_binary, is_binary_format(in.u16_be()));
+    sent.push_back(is_binary);
+  }
   if (sent.size() <= 1) return std::vector<bool>(count, !sent.empty() && sent[0]);
   if (sent.size() == count) return sent;
   return sql_error(sqlstate::protocol_violation, "bind message has {} formats for {} values", sent.size(), count);
-}
-
-SqlResult<Target> Target::decode(BytesView body) {
-  ByteReader in(body);
-  const uint8_t kind = in.u8();
-  if (kind != 'P' && kind != 'S') in.fail();
-  const Target target{.is_portal = kind == 'P', .name = read_name(in)};
-  return if_whole(in, "Describe or Close", target);
-}
-
-SqlResult<Execute> Execute::decode(BytesView body) {
-  ByteReader in(body);
-  Execute execute{.portal = read_name(in)};
-  if (const auto rows = static_cast<int32_t>(in.u32_be()); rows > 0) execute.rows_max = rows;
-  return if_whole(in, "Execute", execute);
 }
 
 void append_report(Bytes& out, Severity severity, const SqlError& error) {

@@ -4,7 +4,7 @@
 
 #include <span>
 
-#include "front/postgres/wire.h"
+#include "front/postgres/requests.h"
 #include "services/streams/types/formats.h"
 #include "services/streams/types/value.h"
 
@@ -26,39 +26,16 @@ SqlResult<std::vector<std::pair<std::string, std::string>>> decode_options(std::
 /// The body of Query and CopyFail.
 SqlResult<std::string_view> decode_text(BytesView body);
 
-struct Parse {
-  std::string_view statement, text;
-  std::vector<uint32_t> parameter_oids{};
+template <class Request>
+SqlResult<Request> decode_request(BytesView body) {
+  Result<Request> request = Request::decode(body, object_name_bytes_max);
+  if (!request) return sql_error(sqlstate::protocol_violation, "{}", request.error().message);
+  return std::move(*request);
+}
 
-  static SqlResult<Parse> decode(BytesView body);
-};
-
-struct Bind {
-  std::string_view portal{}, statement{};
-  std::vector<bool> binary_parameters{};  // one for each value
-  std::vector<std::optional<BytesView>> values{};
-  std::vector<bool> binary_results{};  // as they were sent: see formats_for()
-
-  static SqlResult<Bind> decode(BytesView body);
-};
-
-/// One format for each of `count` items, from none (all text), one for all, or one for each.
-SqlResult<std::vector<bool>> formats_for(std::vector<bool> sent, size_t count);
-
-/// The body of Describe and Close.
-struct Target {
-  bool is_portal = false;
-  std::string_view name;
-
-  static SqlResult<Target> decode(BytesView body);
-};
-
-struct Execute {
-  std::string_view portal{};
-  std::optional<uint64_t> rows_max{};
-
-  static SqlResult<Execute> decode(BytesView body);
-};
+SqlResult<bool> is_binary_format(uint16_t format);
+/// Whether each of `count` columns is binary. A Bind has no format (all text), one for all, or one for each.
+SqlResult<std::vector<bool>> formats_for(const BindRequest& bind, size_t count);
 
 enum class Severity : uint8_t { notice, warning, error, fatal };
 /// An ErrorResponse or a NoticeResponse.

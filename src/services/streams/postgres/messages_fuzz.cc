@@ -16,10 +16,10 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   (void)decode_options(bytes);
   (void)SaslStart::decode(bytes);
   (void)decode_text(bytes);
-  (void)Target::decode(bytes);
-  (void)Execute::decode(bytes);
-  if (const auto parse = Parse::decode(bytes)) ASSERT(encode(*parse).ends_with(bytes));
-  if (const auto bound = Bind::decode(bytes)) ASSERT(Bind::decode(encode(*bound).substr(5)).has_value());
+  (void)Subject::decode(bytes);
+  (void)ExecuteRequest::decode(bytes);
+  if (const auto parse = ParseRequest::decode(bytes)) ASSERT(encode(*parse).ends_with(bytes));
+  if (const auto bound = BindRequest::decode(bytes)) ASSERT(BindRequest::decode(encode(*bound).substr(5)).has_value());
   if (bytes.empty()) return 0;
 
   const BytesView rest = bytes.substr(1);

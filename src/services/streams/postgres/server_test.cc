@@ -147,19 +147,22 @@ TEST_F(Postgres, AWriteBeforeSyncIsRetried) {
 
 TEST_F(Postgres, PortalsHaveRowLimitsAndFormats) {
   Client& client = open();
-  const Bytes two = encode(Execute{.portal = "p", .rows_max = 2});
+  const Bytes two = encode(ExecuteRequest{.portal = "p", .rows_max = 2});
   const Reply reply = exchange(
-      client, encode(Parse{.statement = "s", .text = "SELECT k FROM t WHERE k = ANY($1) ORDER BY k"}) +
-                  encode(frontend::describe, {.name = "s"}) +
-                  encode(Bind{.portal = "p", .statement = "s", .values = {"{1,2,3}"}, .binary_results = {true}}) + two +
-                  two + encode_sync());
+      client,
+      encode(ParseRequest{.name = "s", .text = "SELECT k FROM t WHERE k = ANY($1) ORDER BY k"}) +
+          encode(Subject{.name = "s"}, frontend::describe) +
+          encode(BindRequest{
+              .portal = "p", .statement = "s", .parameters = {{"{1,2,3}"}}, .result_formats = {"\0\1\0\1", 4}}) +
+          two + two + encode_sync());
   EXPECT_EQ(reply.types, "1tT2DDsDCZ");
   EXPECT_EQ(reply.rows.back()[0], Bytes("\0\0\0\3", 4));
   EXPECT_EQ(state_of(exchange(client, two + encode_sync())), "34000");
-  EXPECT_EQ(state_of(exchange(client, encode(Bind{.statement = "s"}) + encode_sync())), "08P01");
+  EXPECT_EQ(state_of(exchange(client, encode(BindRequest{.statement = "s"}) + encode_sync())), "08P01");
   query(client, "DROP TABLE t; CREATE TABLE t (k bigint)");
-  EXPECT_EQ(exchange(client, encode(Bind{.statement = "s", .values = {"{}"}}) + encode_sync()).error->message,
-            "cached plan must not change result type");
+  EXPECT_EQ(
+      exchange(client, encode(BindRequest{.statement = "s", .parameters = {{"{}"}}}) + encode_sync()).error->message,
+      "cached plan must not change result type");
 }
 
 TEST_F(Postgres, AFeedEndsWithItsKeyOrItsConnection) {
@@ -205,11 +208,13 @@ TEST_F(Postgres, BadMessagesGetTheProtocolsError) {
 }
 
 TEST(PostgresMessages, AreWholeOnlyWithTheirLastByte) {
-  const Bytes bytes = encode(Bind{.portal = "p", .binary_parameters = {true}, .values = {"ab", std::nullopt}});
+  const Bytes bytes = encode(BindRequest{.portal = "p", .parameters = {{"ab", 1}, {std::nullopt, 1}}});
   for (size_t size = 0; size < bytes.size(); ++size) EXPECT_FALSE(first_message(bytes.substr(0, size), 100).value());
   const BytesView body = first_message(bytes, 100).value()->body;
-  for (size_t size = 0; size < body.size(); ++size) EXPECT_FALSE(Bind::decode(body.substr(0, size)));
-  EXPECT_EQ(Bind::decode(body).value().binary_parameters, (std::vector<bool>{true, true}));
+  for (size_t size = 0; size < body.size(); ++size) EXPECT_FALSE(BindRequest::decode(body.substr(0, size)));
+  // One format stands for all parameters.
+  constexpr BytesView one_format("\0\0\0\1\0\1\0\2\0\0\0\0\0\0\0\0\0\0", 18);
+  EXPECT_EQ(BindRequest::decode(one_format).value().parameters.at(1).format, 1);
 }
 
 TEST(PostgresParameters, ArraysAsTexts) {

@@ -225,7 +225,7 @@ Status RoutedSession::make_room(size_t bytes) {
 }
 
 Task<Status> RoutedSession::parse(BytesView body) {
-  CO_TRY(const ParseRequest request, ParseRequest::decode(body));
+  CO_TRY(const ParseRequest request, decode_request<ParseRequest>(body));
   if (request.name.empty()) close_statement("");
   if (statements_.contains(request.name))
     co_return sql_error(state::duplicate_statement,
@@ -253,7 +253,7 @@ Task<Status> RoutedSession::parse(BytesView body) {
 }
 
 Status RoutedSession::bind(Bytes body) {
-  TRY(const BindRequest request, BindRequest::decode(body));
+  TRY(const BindRequest request, decode_request<BindRequest>(body));
   const auto found = statements_.find(request.statement);
   if (found == statements_.end()) return missing_statement(request.statement);
   TRY_STATUS(control_.check_phase(found->second->control));
@@ -276,7 +276,7 @@ size_t RoutedSession::describer_of(const PreparedStatement& prepared) const {
 }
 
 Task<Status> RoutedSession::describe(BytesView body) {
-  CO_TRY(const Subject subject, Subject::decode(body));
+  CO_TRY(const Subject subject, decode_request<Subject>(body));
   if (subject.kind == Subject::statement) {
     const auto found = statements_.find(subject.name);
     if (found == statements_.end()) co_return missing_statement(subject.name);
@@ -293,13 +293,13 @@ Task<Status> RoutedSession::describe(BytesView body) {
       next.type == wire::frontend::execute && next.body.substr(0, next.body.find('\0')) == subject.name;
   describes_next_ = is_executed_next && !portal.source && !portal.tag;
   if (describes_next_) co_return Status();
-  CO_TRY(const BindRequest bound, BindRequest::decode(portal.bind));
+  CO_TRY(const BindRequest bound, decode_request<BindRequest>(portal.bind));
   co_return co_await execution_.check({.prepared = *portal.prepared, .bind = &bound}, "TnN",
                                       describer_of(*portal.prepared));
 }
 
 Task<Status> RoutedSession::execute(BytesView body) {
-  CO_TRY(const ExecuteRequest request, ExecuteRequest::decode(body));
+  CO_TRY(const ExecuteRequest request, decode_request<ExecuteRequest>(body));
   const auto found = portals_.find(request.portal);
   if (found == portals_.end()) co_return missing_portal(request.portal);
   Portal& portal = found->second;
@@ -309,7 +309,7 @@ Task<Status> RoutedSession::execute(BytesView body) {
     CO_TRY(outcome,
            co_await execution_.resume(*portal.source, {.portal = portal.name_on_server, .rows_max = request.rows_max}));
   } else if (!portal.tag) {
-    CO_TRY(const BindRequest bound, BindRequest::decode(portal.bind));
+    CO_TRY(const BindRequest bound, decode_request<BindRequest>(portal.bind));
     CO_TRY(const wire::Message next, co_await client_.await());
     const bool is_last = next.type == wire::frontend::sync;
     const bool may_suspend = request.rows_max != 0 && portal.prepared->may_return_rows();
@@ -330,7 +330,7 @@ Task<Status> RoutedSession::execute(BytesView body) {
 }
 
 Status RoutedSession::close(BytesView body) {
-  TRY(const Subject subject, Subject::decode(body));
+  TRY(const Subject subject, decode_request<Subject>(body));
   if (subject.kind == Subject::statement)
     close_statement(subject.name);
   else
