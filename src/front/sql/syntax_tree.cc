@@ -129,10 +129,10 @@ size_t ParsedStatement::place_of(Node node) const {
   return std::min(text.size(), static_cast<size_t>(node["location"].integer()) - offset);
 }
 
-std::expected<std::vector<ParsedStatement>, SyntaxError> parse_text(std::string text, ColumnLists column_lists) {
+std::expected<std::vector<ParsedStatement>, SyntaxError> parse_text(std::string text) {
   if (text.contains('\0') || !is_utf8(text))
     return std::unexpected(SyntaxError{"22021", "invalid byte sequence for encoding \"UTF8\""});
-  if (const auto bounded = check_tree_size(text, column_lists); !bounded) return std::unexpected(bounded.error());
+  if (const auto bounded = check_tree_size(text); !bounded) return std::unexpected(bounded.error());
   const auto parsed = std::make_shared<ParsedText>();
   parsed->text = std::move(text);
   const PgQueryParseResult result = pg_query_parse(parsed->text.c_str());

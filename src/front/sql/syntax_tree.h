@@ -58,6 +58,6 @@ struct ParsedStatement {
 };
 
 /// Yields at least one statement. Errors: those of check_tree_size(), 22021 and 42601.
-std::expected<std::vector<ParsedStatement>, SyntaxError> parse_text(std::string text, ColumnLists column_lists);
+std::expected<std::vector<ParsedStatement>, SyntaxError> parse_text(std::string text);
 
 }  // namespace asterism::postgres_sql

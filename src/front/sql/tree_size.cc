@@ -25,7 +25,7 @@ class Nesting {
       deepest_item_ = std::max(deepest_item_, item_tokens_ + deepest_inner_);
       item_tokens_ = 0;
       deepest_inner_ = 0;
-      has_comma_ = has_comma_ || token == ",";
+      if (token == ",") ++items_;
       return;
     }
     ++item_tokens_;
@@ -42,27 +42,31 @@ class Nesting {
     if (inner.is_case) links_ += inner.links_;
   }
 
-  bool has_comma() const { return has_comma_; }
+  size_t items() const { return items_; }
   bool is_in_assignments() const { return is_in_assignments_; }
 
   bool is_case = false, starts_assignment = false;
+  size_t copies = 1;       // of the whole nesting in the tree
+  size_t item_copies = 1;  // of the current item, which has more if it is assigned to a list of columns
 
  private:
   size_t links_ = 0;  // set operations and joins, whose chains continue across separators
   size_t deepest_item_ = 0, item_tokens_ = 0, deepest_inner_ = 0;
-  bool has_comma_ = false, awaits_and_ = false, has_update_ = false, is_in_assignments_ = false;
+  size_t items_ = 1;
+  bool awaits_and_ = false, has_update_ = false, is_in_assignments_ = false;
 };
 
 /// The nestings that are open at a token, from the statement inwards.
 class Nestings {
  public:
   size_t depth() const { return open_.size() + open_.back().depth(); }
-  bool follows_column_list() const { return follows_column_list_; }
+  /// How often the tree has the last token.
+  size_t copies() const { return open_.back().item_copies; }
 
   void add(std::string_view token) {
     // Behind a dot, keywords are names.
     if (previous_ == "." && token.size() > 1) token = "name";
-    follows_column_list_ = false;
+    count_copies(token);
     const bool is_closing = token == ")" || token == "]";
     while (open_.back().is_case && (is_closing || token == ";")) close();
 
@@ -70,9 +74,9 @@ class Nestings {
     if (token == "(" || token == "[") {
       const bool starts_assignment =
           open_.back().is_in_assignments() && (previous_ == "," || is_keyword(previous_, "set"));
-      open_.emplace_back().starts_assignment = starts_assignment;
+      open().starts_assignment = starts_assignment;
     } else if (is_keyword(token, "case")) {
-      open_.emplace_back().is_case = true;
+      open().is_case = true;
     } else if (open_.back().is_case ? is_keyword(token, "end") : is_closing && open_.size() > 1) {
       close();
     } else if (token == ";" && open_.size() == 1 && depth() <= chained_tokens_max) {
@@ -87,23 +91,40 @@ class Nestings {
   }
 
  private:
+  void count_copies(std::string_view token) {
+    Nesting& innermost = open_.back();
+    const size_t columns = std::exchange(listed_columns_, 1);
+    if (token == "=") innermost.item_copies *= columns;
+    if (innermost.item_copies == innermost.copies) return;
+    const bool is_from_clause = is_keyword(token, "from") && !is_keyword(previous_, "distinct");
+    if (is_from_clause || is_any_keyword(token, {",", ";", "where", "returning"}))
+      innermost.item_copies = innermost.copies;
+  }
+
+  Nesting& open() {
+    const size_t inherited = copies();
+    Nesting& inner = open_.emplace_back();
+    inner.copies = inner.item_copies = inherited;
+    return inner;
+  }
+
   void close() {
     const Nesting inner = open_.back();
     open_.pop_back();
     open_.back().add_inner(inner);
-    follows_column_list_ = inner.starts_assignment && inner.has_comma();
+    listed_columns_ = inner.starts_assignment ? inner.items() : 1;
   }
 
   std::vector<Nesting> open_{1};
   std::string_view previous_;
-  bool follows_column_list_ = false;
+  size_t listed_columns_ = 1;  // if the last token has closed the left side of an assignment
 };
 
 }  // namespace
 
-std::expected<void, SyntaxError> check_tree_size(std::string_view text, ColumnLists column_lists) {
-  const bool rejects_lists = column_lists == ColumnLists::rejected;
-  if (text.size() < chained_tokens_max / 2 && !rejects_lists) return {};
+std::expected<void, SyntaxError> check_tree_size(std::string_view text) {
+  constexpr size_t tree_bytes_of_token = 200;
+  size_t repeated = 0;
   Nestings nestings;
   Tokens tokens(text);
   for (size_t count = 1; nestings.depth() <= chained_tokens_max; ++count) {
@@ -111,9 +132,11 @@ std::expected<void, SyntaxError> check_tree_size(std::string_view text, ColumnLi
     if (token.empty()) break;
     if (count > tokens_max)
       return std::unexpected(SyntaxError{"54000", fmt::format("query has more than {} tokens", tokens_max)});
-    if (rejects_lists && nestings.follows_column_list() && token == "=")
-      return std::unexpected(SyntaxError{"0A000", "SET with a list of columns is not supported"});
     nestings.add(token);
+    repeated += (nestings.copies() - 1) * (1 + token.size() / tree_bytes_of_token);
+    if (repeated > repeated_tokens_max)
+      return std::unexpected(SyntaxError{
+          "54000", fmt::format("SET with lists of columns repeats more than {} tokens", repeated_tokens_max)});
   }
   if (nestings.depth() <= chained_tokens_max) nestings.close_all();
   if (nestings.depth() <= chained_tokens_max) return {};

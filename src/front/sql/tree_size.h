@@ -20,10 +20,10 @@ inline constexpr size_t tokens_max = 3'000'000;
 /// The operands of AND and OR, and the branches of CASE, are lists too.
 inline constexpr size_t chained_tokens_max = 10'000;
 
-/// Whether UPDATE may SET a list of columns. The tree repeats the right side for each of them.
-enum class ColumnLists : uint8_t { accepted, rejected };
+/// The tree repeats the right side of `SET (a, b) = …` for each column. This bounds the tokens of those repetitions.
+inline constexpr size_t repeated_tokens_max = 100'000;
 
-/// Errors: 54000 for too many tokens, 54001 for too long a chain, 0A000 for a rejected list of columns.
-std::expected<void, SyntaxError> check_tree_size(std::string_view text, ColumnLists column_lists);
+/// Errors: 54000 for too many tokens, 54001 for too long a chain.
+std::expected<void, SyntaxError> check_tree_size(std::string_view text);
 
 }  // namespace asterism::postgres_sql

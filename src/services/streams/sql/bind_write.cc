@@ -146,6 +146,7 @@ class WriteBinder {
     Expressions row = row_at(first);
     const std::vector<Node> items = assignments.items();
     for (size_t i = 0; i < items.size(); ++i) {
+      if (items[i]["val"].kind() == "MultiAssignRef") return unsupported(items[i], "SET with a list of columns");
       TRY(row[targets[i]], column_value(block, items[i]["val"], targets[i]));
     }
     return row;

@@ -108,15 +108,12 @@ SqlResult<std::string> option_text(const Node& option) {
 SqlResult<std::vector<std::shared_ptr<const Syntax>>> parse_sql(std::string_view text) {
   if (text.size() > sql_bytes_max)
     return sql_error(sqlstate::program_limit_exceeded, "query is longer than {} bytes", sql_bytes_max);
-  const auto parse = [](std::string source) {
-    return postgres_sql::parse_text(std::move(source), postgres_sql::ColumnLists::rejected);
-  };
-  auto parsed = parse(std::string(text));
+  auto parsed = postgres_sql::parse_text(std::string(text));
   std::set<size_t> replacing;
   if (!parsed) {
     std::string blanked(text);
     replacing = sql::take_or_replace(blanked);
-    if (!replacing.empty()) parsed = parse(std::move(blanked));
+    if (!replacing.empty()) parsed = postgres_sql::parse_text(std::move(blanked));
   }
   if (!parsed) return std::unexpected(sql::sql_error_of(parsed.error(), text));
 

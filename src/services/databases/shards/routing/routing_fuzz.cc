@@ -28,7 +28,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const Parameter parameters[] = {{.value = bytes}, {.value = bytes, .format = 1}};
   for (const char* start : {"", "SELECT count(*) FROM b ", "INSERT INTO a VALUES ", "INSERT INTO a ", "COPY a "})
     plan_text(start + bytes.substr(0, bytes.find('\0')), {.parameters = parameters});
-  (void)postgres_sql::check_tree_size(bytes, postgres_sql::ColumnLists::rejected);
+  (void)postgres_sql::check_tree_size(bytes);
   (void)ParseRequest::decode(bytes);
   (void)BindRequest::decode(bytes);
   (void)Subject::decode(bytes);

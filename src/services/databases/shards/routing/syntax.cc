@@ -7,7 +7,7 @@ Result<std::vector<Statement>> parse_statements(std::string text) {
     return sql_error(state::over_limit,
                      fmt::format("a query has at most {} bytes in a database with shards", sql_bytes_max),
                      "Use COPY, or parameters.");
-  auto parsed = postgres_sql::parse_text(std::move(text), postgres_sql::ColumnLists::accepted);
+  auto parsed = postgres_sql::parse_text(std::move(text));
   if (parsed) return std::move(*parsed);
   const postgres_sql::SyntaxError& error = parsed.error();
   const Bytes position = error.character > 0 ? fmt::format("P{}{}", error.character, '\0') : "";
