@@ -1,7 +1,6 @@
 #include "node/audit_trail.h"
 
-#include <charconv>
-
+#include "engine/base/parse_as.h"
 #include "engine/base/utf8.h"
 #include "engine/runtime/io.h"
 #include "engine/runtime/task_group.h"
@@ -61,11 +60,9 @@ Task<HttpResponse> serve_audited(const HttpHandler& handler, const RouteAct& act
 Result<int64_t> number_parameter(const HttpRequest& request, std::string_view name, int64_t otherwise) {
   const std::string* text = request.parameter(name);
   if (text == nullptr) return otherwise;
-  int64_t number = 0;
-  const auto [end, error] = std::from_chars(text->data(), text->data() + text->size(), number);
-  if (error != std::errc() || end != text->data() + text->size())
-    return fail(ErrorCode::corrupt, "{} must be a number", name);
-  return number;
+  const auto number = parse_as<int64_t>(*text);
+  if (!number) return fail(ErrorCode::corrupt, "{} must be a number", name);
+  return *number;
 }
 
 Result<boost::json::object> query_in(const HttpRequest& request) {

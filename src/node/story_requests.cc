@@ -1,7 +1,6 @@
 #include "node/story_requests.h"
 
-#include <charconv>
-
+#include "engine/base/parse_as.h"
 #include "engine/runtime/programs.h"
 #include "front/service/json_router.h"
 
@@ -15,10 +14,7 @@ constexpr int usage_error = 2;
 std::optional<uint32_t> story_seed(const HttpRequest& request) {
   const std::string* given = request.parameter("seed");
   if (given == nullptr) return 1;
-  uint32_t seed = 0;
-  const auto [end, error] = std::from_chars(given->data(), given->data() + given->size(), seed);
-  if (error != std::errc() || end != given->data() + given->size()) return std::nullopt;
-  return seed;
+  return parse_as<uint32_t>(*given);
 }
 
 bool is_list_of_knobs(std::string_view text) {

@@ -3,13 +3,13 @@
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <boost/json.hpp>
-#include <charconv>
 
 #include "cli/cluster/cores_option.h"
 #include "cli/cluster/launch.h"
 #include "cli/cluster/members.h"
 #include "cli/cluster/own_authority.h"
 #include "cli/cluster/packaged_service.h"
+#include "engine/base/parse_as.h"
 #include "engine/ports/loopback.h"
 #include "engine/runtime/io.h"
 #include "engine/runtime/real/certificates.h"
@@ -67,9 +67,8 @@ Result<Address> parse_member(const std::string& text) {
     member.host = text.substr(brackets ? 1 : 0, brackets ? end - 1 : end);
     const std::string_view rest = std::string_view(text).substr(brackets ? end + 1 : end);
     if (!rest.empty()) {
-      const char* last = rest.data() + rest.size();
-      const auto read = std::from_chars(rest.data() + 1, last, member.port);
-      if (rest.front() != ':' || read.ec != std::errc() || read.ptr != last || member.port == 0)
+      member.port = parse_as<uint16_t>(rest.substr(1)).value_or(0);
+      if (rest.front() != ':' || member.port == 0)
         return fail(ErrorCode::invalid_argument, "{} is no address with a port", text);
     }
   }

@@ -1,6 +1,6 @@
 #include "engine/cluster/settings.h"
 
-#include <charconv>
+#include "engine/base/parse_as.h"
 
 namespace asterism {
 
@@ -10,11 +10,10 @@ constexpr std::string_view metric_names = "names_in_metrics", strictness = "stri
 constexpr uint32_t most_clock_tolerance_seconds = 86'400;
 
 static Status set_number(std::string_view name, std::string_view value, uint32_t most, uint32_t& to) {
-  uint32_t number = 0;
-  const auto [end, error] = std::from_chars(value.data(), value.data() + value.size(), number);
-  if (error != std::errc() || end != value.data() + value.size() || number < 1 || number > most)
+  const auto number = parse_as<uint32_t>(value);
+  if (!number || *number < 1 || *number > most)
     return fail(ErrorCode::invalid_argument, "{} must be a number from 1 to {}, not '{}'", name, most, value);
-  to = number;
+  to = *number;
   return {};
 }
 

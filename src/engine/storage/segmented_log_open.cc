@@ -1,7 +1,7 @@
 // Opening: finds the end of the log, and makes what was not known to be durable so.
 #include <algorithm>
-#include <charconv>
 
+#include "engine/base/parse_as.h"
 #include "engine/runtime/io.h"
 #include "engine/storage/log_change.h"
 #include "engine/storage/log_segment_reader.h"
@@ -17,10 +17,7 @@ constexpr uint64_t max_start_file_bytes = 4096;
 std::optional<uint64_t> segment_base_of(std::string_view name, std::string_view ending) {
   constexpr size_t digits = 20;
   if (name.size() != digits + ending.size() || !name.ends_with(ending)) return std::nullopt;
-  uint64_t base = 0;
-  auto [end, error] = std::from_chars(name.data(), name.data() + digits, base);
-  if (error != std::errc() || end != name.data() + digits) return std::nullopt;
-  return base;
+  return parse_as<uint64_t>(name.substr(0, digits));
 }
 
 }  // namespace

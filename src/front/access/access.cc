@@ -1,9 +1,9 @@
 #include "front/access/access.h"
 
 #include <algorithm>
-#include <charconv>
 #include <deque>
 
+#include "engine/base/parse_as.h"
 #include "front/access/access.pb.h"
 #include "front/access/all_chain_users.h"
 #include "front/access/replay.h"
@@ -175,10 +175,8 @@ Status check_role_name(std::string_view name) {
 }
 
 std::optional<uint32_t> parse_requests_per_second(std::string_view text) {
-  uint32_t number = 0;
-  const char* end = text.data() + text.size();
-  const auto read = std::from_chars(text.data(), end, number);
-  if (read.ec != std::errc() || read.ptr != end || number < 1 || number > requests_per_second_most) return std::nullopt;
+  const auto number = parse_as<uint32_t>(text);
+  if (!number || *number < 1 || *number > requests_per_second_most) return std::nullopt;
   return number;
 }
 

@@ -1,7 +1,6 @@
 #include "front/config/node_config.h"
 
 #include <algorithm>
-#include <charconv>
 #include <map>
 #include <set>
 #include <sstream>
@@ -12,6 +11,8 @@
 
 #define TOML_EXCEPTIONS 0
 #include <toml++/toml.h>
+
+#include "engine/base/parse_as.h"
 
 namespace asterism {
 namespace {
@@ -194,9 +195,8 @@ Result<Address> read_advertised(std::string_view setting, std::string_view text)
   const bool has_port = colon != std::string_view::npos && (text.find(':') == colon || text[colon - 1] == ']');
   if (has_port) {
     address.host = text.substr(0, colon);
-    const char* end = text.data() + text.size();
-    const auto [at, error] = std::from_chars(text.data() + colon + 1, end, address.port);
-    if (error != std::errc() || at != end || address.port == 0) address.host.clear();
+    address.port = parse_as<uint16_t>(text.substr(colon + 1)).value_or(0);
+    if (address.port == 0) address.host.clear();
   }
   if (address.host.starts_with('[') && address.host.ends_with(']'))
     address.host = address.host.substr(1, address.host.size() - 2);

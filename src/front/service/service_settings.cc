@@ -1,7 +1,8 @@
 #include "front/service/service_settings.h"
 
 #include <algorithm>
-#include <charconv>
+
+#include "engine/base/parse_as.h"
 
 namespace asterism {
 
@@ -11,10 +12,7 @@ std::string_view ServiceSettings::text(const ServiceSetting& setting) const {
 }
 
 std::optional<uint64_t> ServiceSettings::number(const ServiceSetting& setting) const {
-  const std::string_view digits = text(setting);
-  uint64_t value = 0;
-  const auto [end, error] = std::from_chars(digits.begin(), digits.end(), value);
-  return error == std::errc() && end == digits.end() ? std::optional(value) : std::nullopt;
+  return parse_as<uint64_t>(text(setting));
 }
 
 void ServiceSettings::set(const ServiceSetting& setting, std::string_view value) {

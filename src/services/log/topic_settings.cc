@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "engine/base/ascii.h"
+#include "engine/base/parse_as.h"
 
 namespace asterism::log {
 
@@ -126,9 +127,8 @@ std::vector<std::string_view> list_items(std::string_view list) {
 
 template <class Number>
 bool is_between(std::string_view text, Number least, Number most) {
-  Number parsed = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), parsed);
-  return error == std::errc() && end == text.data() + text.size() && parsed >= least && parsed <= most;
+  const auto parsed = parse_as<Number>(text);
+  return parsed && *parsed >= least && *parsed <= most;
 }
 
 /// What the setting may be, where this value, or item of a list, is none of that.

@@ -3,9 +3,9 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <charconv>
 
 #include "engine/base/ascii.h"
+#include "engine/base/parse_as.h"
 
 namespace asterism::simulation {
 namespace {
@@ -19,9 +19,8 @@ std::string knobs_text(std::span<const Knob> known) {
 }
 
 std::optional<int64_t> number_for(const Knob& knob, std::string_view text) {
-  int64_t number = 0;
-  const auto [end, error] = std::from_chars(text.begin(), text.end(), number);
-  if (error != std::errc() || end != text.end() || number < knob.least || number > knob.most) return std::nullopt;
+  const auto number = parse_as<int64_t>(text);
+  if (!number || *number < knob.least || *number > knob.most) return std::nullopt;
   return number;
 }
 

@@ -1,10 +1,10 @@
 #include "services/content/ipld/node.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cmath>
 
 #include "engine/base/assert.h"
+#include "engine/base/parse_as.h"
 
 namespace asterism::content {
 
@@ -109,10 +109,8 @@ const Node* Node::find(std::string_view segment) const {
     return nullptr;
   }
   const List* values = as_list();
-  size_t index = 0;
-  const auto [end, error] = std::from_chars(segment.begin(), segment.end(), index);
-  const bool is_index = error == std::errc() && end == segment.end();
-  return values != nullptr && is_index && index < values->size() ? &(*values)[index] : nullptr;
+  const auto index = parse_as<size_t>(segment);
+  return values != nullptr && index && *index < values->size() ? &(*values)[*index] : nullptr;
 }
 
 const Node& Node::operator[](std::string_view segment) const {

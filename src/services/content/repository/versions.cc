@@ -1,7 +1,6 @@
 #include "services/content/repository/versions.h"
 
-#include <charconv>
-
+#include "engine/base/parse_as.h"
 #include "engine/base/utf8.h"
 #include "services/content/ipld/dag_cbor.h"
 #include "services/content/repository/names.h"
@@ -37,12 +36,8 @@ std::optional<Cid> published_version(const proto::Name& name) {
 uint64_t take_steps_back(std::string& revision) {
   const size_t tilde = revision.rfind('~');
   if (tilde == std::string::npos) return 0;
-  uint64_t back = 0;
-  const char* end = revision.data() + revision.size();
-  const auto number = std::from_chars(revision.data() + tilde + 1, end, back);
-  if (number.ptr != end || number.ec != std::errc()) return 0;
-  revision.resize(tilde);
-  return back;
+  if (const auto back = parse_as<uint64_t>(revision.substr(tilde + 1))) revision.resize(tilde);
+  return back.value_or(0);
 }
 
 Task<Result<Cid>> find_latest(Repository& repository, std::string name) {

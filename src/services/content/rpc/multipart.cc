@@ -1,8 +1,7 @@
 #include "services/content/rpc/multipart.h"
 
-#include <charconv>
-
 #include "engine/base/ascii.h"
+#include "engine/base/parse_as.h"
 #include "front/http/http_message.h"
 
 namespace asterism::content::rpc {
@@ -62,13 +61,11 @@ Result<FileAttributes> attributes_in(std::string_view field) {
     std::string_view value = take_until(field, "&");
     const std::string_view name = take_until(value, "=");
     if (name != "mode" && name != "mtime" && name != "mtime-nsecs") continue;
-    int64_t number = 0;
-    const auto [end, error] = std::from_chars(value.begin(), value.end(), number, name == "mode" ? 8 : 10);
-    if (error != std::errc() || end != value.end())
-      return fail(ErrorCode::invalid_argument, "the {} of a part is no number: {:?}", name, value);
-    if (name == "mode") attributes.mode = unix_mode_of(static_cast<uint32_t>(number));
-    if (name == "mtime") attributes.mtime = Mtime{.seconds = number};
-    if (name == "mtime-nsecs") nanoseconds = number;
+    const auto number = parse_as<int64_t>(value, name == "mode" ? 8 : 10);
+    if (!number) return fail(ErrorCode::invalid_argument, "the {} of a part is no number: {:?}", name, value);
+    if (name == "mode") attributes.mode = unix_mode_of(static_cast<uint32_t>(*number));
+    if (name == "mtime") attributes.mtime = Mtime{.seconds = *number};
+    if (name == "mtime-nsecs") nanoseconds = *number;
   }
   if (nanoseconds < 0 || nanoseconds > 999'999'999)
     return fail(ErrorCode::invalid_argument, "mtime nanoseconds must be in range [0, 999999999]");

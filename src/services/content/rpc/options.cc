@@ -1,9 +1,9 @@
 #include "services/content/rpc/options.h"
 
-#include <charconv>
 #include <cmath>
 
 #include "engine/base/ascii.h"
+#include "engine/base/parse_as.h"
 
 namespace asterism::content::rpc {
 
@@ -37,9 +37,7 @@ std::optional<int64_t> parse_flag(std::string_view text) {
 
 /// A leading zero makes it octal, as in Go. Modes are sent so.
 std::optional<int64_t> parse_number(std::string_view text) {
-  int64_t number = 0;
-  const auto [end, error] = std::from_chars(text.begin(), text.end(), number, text.starts_with('0') ? 8 : 10);
-  return error == std::errc() && end == text.end() ? std::optional(number) : std::nullopt;
+  return parse_as<int64_t>(text, text.starts_with('0') ? 8 : 10);
 }
 
 std::optional<Duration> time_unit_named(std::string_view name) {
@@ -64,11 +62,10 @@ std::optional<Duration> parse_duration(std::string_view text) {
     text.remove_prefix(amount.size());
     const std::string_view unit_name = text.substr(0, text.find_first_of(digits));
     text.remove_prefix(unit_name.size());
-    double count = 0;
-    const auto [end, error] = std::from_chars(amount.begin(), amount.end(), count);
+    const auto count = parse_as<double>(amount);
     const std::optional<Duration> unit = time_unit_named(unit_name);
-    if (error != std::errc() || end != amount.end() || !unit) return std::nullopt;
-    nanoseconds += count * static_cast<double>(unit->count());
+    if (!count || !unit) return std::nullopt;
+    nanoseconds += *count * static_cast<double>(unit->count());
   } while (!text.empty());
   if (nanoseconds >= nanoseconds_max) return std::nullopt;
   return Duration(std::llround(nanoseconds));

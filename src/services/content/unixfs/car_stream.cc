@@ -1,26 +1,15 @@
 #include "services/content/unixfs/car_stream.h"
 
-#include <charconv>
-
+#include "engine/base/parse_as.h"
 #include "services/content/ipld/car.h"
 
 namespace asterism::content {
 
-namespace {
-
-std::optional<int64_t> parse_entity_offset(std::string_view text) {
-  int64_t offset = 0;
-  const auto [end, error] = std::from_chars(text.begin(), text.end(), offset);
-  return error == std::errc() && end == text.end() ? std::optional(offset) : std::nullopt;
-}
-
-}  // namespace
-
 Result<EntityBytes> EntityBytes::parse(std::string_view text) {
   const size_t colon = text.find(':');
   const std::string_view last = colon == std::string_view::npos ? "" : text.substr(colon + 1);
-  const std::optional<int64_t> from = parse_entity_offset(text.substr(0, colon));
-  const std::optional<int64_t> to = parse_entity_offset(last);
+  const std::optional<int64_t> from = parse_as<int64_t>(text.substr(0, colon));
+  const std::optional<int64_t> to = parse_as<int64_t>(last);
   if (!from || (!to && last != "*"))
     return fail(ErrorCode::invalid_argument, "entity-bytes must be two numbers, as in 0:1023, or end with :*");
   if (to && (*from < 0) == (*to < 0) && *from > *to)

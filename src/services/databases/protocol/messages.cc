@@ -1,7 +1,8 @@
 #include "services/databases/protocol/messages.h"
 
-#include <charconv>
 #include <utility>
+
+#include "engine/base/parse_as.h"
 
 namespace asterism::databases {
 
@@ -99,11 +100,9 @@ Bytes encode_message(char type, BytesView body) {
 }
 
 Result<uint64_t> parse_unsigned(std::string_view digits, int base) {
-  uint64_t number = 0;
-  const auto [end, error] = std::from_chars(digits.begin(), digits.end(), number, base);
-  if (error != std::errc() || end != digits.end())
-    return fail(ErrorCode::invalid_argument, "'{}' is no number", digits);
-  return number;
+  const auto number = parse_as<uint64_t>(digits, base);
+  if (!number) return fail(ErrorCode::invalid_argument, "'{}' is no number", digits);
+  return *number;
 }
 
 std::string position_text(uint64_t position) { return fmt::format("{:X}/{:X}", position >> 32, position & UINT32_MAX); }

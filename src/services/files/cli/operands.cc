@@ -1,20 +1,14 @@
 #include "services/files/cli/operands.h"
 
-#include <charconv>
 #include <chrono>
 #include <optional>
 #include <ranges>
 
+#include "engine/base/parse_as.h"
+
 namespace asterism {
 
 namespace {
-
-/// None unless the text is digits only.
-std::optional<unsigned> digits_of(std::string_view text, int base = 10) {
-  unsigned number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number, base);
-  return error == std::errc() && end == text.data() + text.size() ? std::optional(number) : std::nullopt;
-}
 
 /// One clause, such as "go-w" or "u+r-x". None where it is malformed.
 std::optional<unsigned> apply_clause(std::string_view clause, unsigned mode, bool is_directory) {
@@ -40,7 +34,7 @@ std::optional<unsigned> apply_clause(std::string_view clause, unsigned mode, boo
 }  // namespace
 
 Result<uint16_t> change_mode(std::string_view change, uint16_t mode, bool is_directory) {
-  if (const auto octal = digits_of(change, 8); octal && *octal <= 07777) return static_cast<uint16_t>(*octal);
+  if (const auto octal = parse_as<unsigned>(change, 8); octal && *octal <= 07777) return static_cast<uint16_t>(*octal);
   std::optional<unsigned> changed = change.empty() ? std::nullopt : std::optional<unsigned>(mode);
   for (const auto clause : std::views::split(change, ','))
     if (changed) changed = apply_clause({clause.begin(), clause.end()}, *changed, is_directory);
@@ -51,8 +45,8 @@ Result<uint16_t> change_mode(std::string_view change, uint16_t mode, bool is_dir
 Result<WallTime> parse_touch_time(std::string_view text) {
   namespace time = std::chrono;
   const bool shaped = text.size() == 15 && text[8] == ':';
-  const auto date = shaped ? digits_of(text.substr(0, 8)) : std::nullopt;
-  const auto clock = shaped ? digits_of(text.substr(9)) : std::nullopt;
+  const auto date = shaped ? parse_as<unsigned>(text.substr(0, 8)) : std::nullopt;
+  const auto clock = shaped ? parse_as<unsigned>(text.substr(9)) : std::nullopt;
   if (date && clock) {
     const time::year_month_day day{time::year(static_cast<int>(*date / 10000)), time::month(*date / 100 % 100),
                                    time::day(*date % 100)};

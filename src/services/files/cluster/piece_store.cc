@@ -1,9 +1,9 @@
 #include "services/files/cluster/piece_store.h"
 
 #include <algorithm>
-#include <charconv>
 
 #include "engine/base/hash.h"
+#include "engine/base/parse_as.h"
 #include "engine/runtime/io.h"
 
 namespace asterism {
@@ -20,13 +20,6 @@ constexpr size_t trailer_bytes = magic.size() + sizeof(uint32_t) + sizeof(uint64
 
 std::string folder_of(uint64_t piece) { return fmt::format("{}/{:x}", files_folder, piece / PieceStore::folder_ids); }
 std::string path_of(uint64_t piece) { return fmt::format("{}/{:x}", folder_of(piece), piece); }
-
-std::optional<uint64_t> parse_name(const std::string& name) {
-  uint64_t value = 0;
-  const auto [end, error] = std::from_chars(name.data(), name.data() + name.size(), value, 16);
-  if (error != std::errc() || end != name.data() + name.size()) return std::nullopt;
-  return value;
-}
 
 uint64_t chunks_of(uint64_t bytes) { return (bytes + PieceStore::chunk_bytes - 1) / PieceStore::chunk_bytes; }
 
@@ -225,7 +218,7 @@ Task<Result<std::vector<uint64_t>>> PieceStore::folders() {
   if (!entries && entries.error().code == ErrorCode::not_found) co_return found;
   if (!entries) co_return fail(entries.error());
   for (const DirectoryEntry& entry : *entries)
-    if (const auto number = parse_name(entry.name); number && entry.directory) found.push_back(*number);
+    if (const auto number = parse_as<uint64_t>(entry.name, 16); number && entry.directory) found.push_back(*number);
   std::ranges::sort(found);
   co_return found;
 }
@@ -234,7 +227,8 @@ Task<Result<std::vector<PieceStore::Stored>>> PieceStore::list(uint64_t folder) 
   CO_TRY(const auto entries, co_await asterism::list(disk_, folder_of(folder * folder_ids)));
   std::vector<Stored> found;
   for (const DirectoryEntry& entry : entries)
-    if (const auto piece = parse_name(entry.name); piece && !entry.directory) found.push_back({*piece, entry.size});
+    if (const auto piece = parse_as<uint64_t>(entry.name, 16); piece && !entry.directory)
+      found.push_back({*piece, entry.size});
   std::ranges::sort(found, {}, &Stored::piece);
   co_return found;
 }

@@ -4,7 +4,7 @@
 #include <pwd.h>
 #include <unistd.h>
 
-#include <charconv>
+#include "engine/base/parse_as.h"
 
 namespace asterism {
 
@@ -12,12 +12,7 @@ namespace {
 
 constexpr unsigned nobody = 65534;
 
-unsigned id_in_name(const std::string& name) {
-  unsigned number = 0;
-  const char* end = name.data() + name.size();
-  const auto [at, error] = std::from_chars(name.data(), end, number);
-  return error == std::errc() && at == end ? number : nobody;
-}
+unsigned id_in_name(const std::string& name) { return parse_as<unsigned>(name).value_or(nobody); }
 
 }  // namespace
 

@@ -1,11 +1,11 @@
 #include "services/files/policy/condition.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cmath>
 
 #include "engine/base/ascii.h"
 #include "engine/base/calendar.h"
+#include "engine/base/parse_as.h"
 #include "front/http/http_message.h"
 #include "services/files/policy/pattern.h"
 
@@ -20,13 +20,6 @@ bool take_prefix(std::string_view& text, std::string_view prefix) {
   if (!text.starts_with(prefix)) return false;
   text.remove_prefix(prefix.size());
   return true;
-}
-
-template <class Number>
-std::optional<Number> parse_whole(std::string_view text) {
-  Number number{};
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  return error == std::errc() && end == text.data() + text.size() ? std::optional(number) : std::nullopt;
 }
 
 /// An IPv4 address that is mapped into IPv6 becomes itself.
@@ -159,7 +152,7 @@ Status Condition::add_value(const std::string& value, bool has_variables) {
     const size_t slash = value.find('/');
     const std::optional<std::string> address = parse_address(std::string_view(value).substr(0, slash));
     if (!address) return invalid;
-    const auto bits = slash == value.npos ? 8 * address->size() : parse_whole<size_t>(value.substr(slash + 1));
+    const auto bits = slash == value.npos ? 8 * address->size() : parse_as<size_t>(value.substr(slash + 1));
     if (!bits || *bits > 8 * address->size()) return invalid;
     networks_.push_back({.address = *address, .bits = *bits});
   } else {
@@ -177,7 +170,7 @@ Status Condition::add_value(const std::string& value, bool has_variables) {
 
 /// A date is a number of seconds, or becomes one.
 std::optional<double> Condition::number_of(std::string_view value) const {
-  const std::optional<double> number = parse_whole<double>(value);
+  const std::optional<double> number = parse_as<double>(value);
   if (number || type_ != Type::date) return number;
   const std::optional<int64_t> ms = parse_timestamp(value);
   return ms ? std::optional(static_cast<double>(*ms) / 1000) : std::nullopt;

@@ -5,6 +5,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/calendar.h"
+#include "engine/base/parse_as.h"
 #include "engine/base/utf8.h"
 #include "services/files/names.h"
 
@@ -188,11 +189,7 @@ std::vector<std::string_view> split_list(std::string_view text) {
   return items;
 }
 
-std::optional<uint64_t> parse_number(std::string_view text) {
-  uint64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  return error == std::errc() && end == text.data() + text.size() ? std::optional(number) : std::nullopt;
-}
+std::optional<uint64_t> parse_number(std::string_view text) { return parse_as<uint64_t>(text); }
 
 std::string_view plain_etag(std::string_view etag) {
   etag = trimmed(etag);

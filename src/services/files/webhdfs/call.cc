@@ -4,10 +4,10 @@
 
 #include <algorithm>
 #include <boost/json/serialize.hpp>
-#include <charconv>
 #include <ranges>
 
 #include "engine/base/base64.h"
+#include "engine/base/parse_as.h"
 #include "engine/base/utf8.h"
 #include "services/files/hdfs/semantics.h"
 
@@ -54,12 +54,10 @@ std::string to_upper(std::string text) { return changed(std::move(text), 'a', 'z
 template <class T>
 Result<T> parse_number(const std::string& name, const std::string& text, int base, T otherwise, T max) {
   if (text.empty()) return otherwise;
-  T number = 0;
-  const char* end = text.data() + text.size();
-  const auto [at, error] = std::from_chars(text.data(), end, number, base);
-  if (error != std::errc() || at != end || number > max)
+  const auto number = parse_as<T>(text, base);
+  if (!number || *number > max)
     return invalid_parameter(name, fmt::format("'{}' is no {}number of this range", text, base == 8 ? "octal " : ""));
-  return number;
+  return *number;
 }
 
 int status_of(std::string_view java_class) {

@@ -6,6 +6,7 @@
 #include <charconv>
 
 #include "engine/base/ascii.h"
+#include "engine/base/parse_as.h"
 
 namespace asterism::jobs {
 namespace {
@@ -54,10 +55,9 @@ std::optional<Numeral> Numeral::parse(BytesView text) {
   if (to_lower(text[0]) != 'e') return std::nullopt;
   text.remove_prefix(1);
   const bool shrinks = take_sign(text);
-  uint16_t exponent = 0;
-  const auto [end, error] = std::from_chars(text.begin(), text.end(), exponent);
-  if (error != std::errc() || end != text.end() || exponent > exponent_max) return std::nullopt;
-  numeral.exponent = shrinks ? -exponent : exponent;
+  const auto exponent = parse_as<uint16_t>(text);
+  if (!exponent || *exponent > exponent_max) return std::nullopt;
+  numeral.exponent = shrinks ? -*exponent : *exponent;
   return numeral;
 }
 

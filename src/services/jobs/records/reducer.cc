@@ -6,6 +6,7 @@
 #include <ranges>
 #include <set>
 
+#include "engine/base/parse_as.h"
 #include "services/jobs/records/fields.h"
 #include "services/jobs/records/lines.h"
 #include "services/jobs/records/totals.h"
@@ -140,9 +141,7 @@ class AggregateReducer final : public GroupingReducer {
 
   template <class Number>
   Result<Number> parse(BytesView value) const {
-    Number number{};
-    const auto [end, error] = std::from_chars(value.begin(), value.end(), number);
-    if (error == std::errc() && end == value.end()) return number;
+    if (const auto number = parse_as<Number>(value)) return *number;
     return fail(ErrorCode::invalid_argument, "the value {} of the key {} is no number", excerpt(value), excerpt(key_));
   }
 

@@ -1,8 +1,8 @@
 #include "services/jobs/records/reporter.h"
 
 #include <algorithm>
-#include <charconv>
 
+#include "engine/base/parse_as.h"
 #include "engine/base/utf8.h"
 
 namespace asterism::jobs {
@@ -38,11 +38,10 @@ bool Reporter::take_report(BytesView line) {
   if (!line.starts_with(counter_mark) || std::ranges::count(line, ',') != 2) return false;
   line.remove_prefix(counter_mark.size());
   const size_t first = line.find(','), second = line.rfind(',');
-  int64_t amount = 0;
-  const auto [end, error] = std::from_chars(line.begin() + second + 1, line.end(), amount);
-  if (error != std::errc() || end != line.end()) return false;
+  const auto amount = parse_as<int64_t>(line.substr(second + 1));
+  if (!amount) return false;
   add_counter(counters, short_name(line.substr(0, first)), short_name(line.substr(first + 1, second - first - 1)),
-              amount);
+              *amount);
   return true;
 }
 

@@ -3,13 +3,13 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <charconv>
 #include <functional>
 #include <ranges>
 #include <set>
 #include <span>
 
 #include "engine/base/ascii.h"
+#include "engine/base/parse_as.h"
 #include "engine/base/utf8.h"
 
 namespace asterism::jobs {
@@ -102,11 +102,10 @@ std::vector<std::string> parts_of(Text text, char separator) {
 
 template <class Number>
 Status read_number(Text name, Text text, uint64_t least, uint64_t most, Number& out) {
-  uint64_t number = 0;
-  const auto [end, error] = std::from_chars(text.begin(), text.end(), number);
-  if (error != std::errc() || end != text.end() || number < least || number > most)
+  const auto number = parse_as<uint64_t>(text);
+  if (!number || *number < least || *number > most)
     return wrong_option("{} must be a number from {} to {}, not \"{}\"", name, least, most, text);
-  out = static_cast<Number>(number);
+  out = static_cast<Number>(*number);
   return {};
 }
 

@@ -1,7 +1,6 @@
 #include "services/keys/commands/stream.h"
 
-#include <charconv>
-
+#include "engine/base/parse_as.h"
 #include "services/keys/resp/number.h"
 #include "services/keys/resp/request.h"
 
@@ -11,12 +10,6 @@ namespace {
 
 constexpr BytesView stream_head_key = "h";
 constexpr size_t id_bytes = 16;
-
-std::optional<uint64_t> parse_part(BytesView text) {
-  uint64_t number = 0;
-  const auto [end, error] = std::from_chars(text.begin(), text.end(), number);
-  return error == std::errc() && end == text.end() ? std::optional(number) : std::nullopt;
-}
 
 Bytes with_group(char kind, const proto::StreamGroup& group) {
   Bytes key(1, kind);
@@ -28,9 +21,9 @@ Bytes with_group(char kind, const proto::StreamGroup& group) {
 
 Result<StreamId> StreamId::parse(BytesView text, uint64_t missing_sequence) {
   const size_t dash = text.find('-');
-  const std::optional<uint64_t> ms = parse_part(text.substr(0, dash));
+  const std::optional<uint64_t> ms = parse_as<uint64_t>(text.substr(0, dash));
   const std::optional<uint64_t> sequence =
-      dash == BytesView::npos ? missing_sequence : parse_part(text.substr(dash + 1));
+      dash == BytesView::npos ? missing_sequence : parse_as<uint64_t>(text.substr(dash + 1));
   if (!ms || !sequence) return refuse("ERR Invalid stream ID specified as stream command argument");
   return StreamId{*ms, *sequence};
 }

@@ -1,11 +1,11 @@
 #include "services/keys/zookeeper/acl.h"
 
 #include <algorithm>
-#include <charconv>
 #include <deque>
 
 #include "engine/base/base64.h"
 #include "engine/base/digest.h"
+#include "engine/base/parse_as.h"
 #include "services/keys/zookeeper/limits.h"
 
 namespace asterism::keys::zookeeper {
@@ -13,9 +13,8 @@ namespace asterism::keys::zookeeper {
 namespace {
 
 std::optional<uint32_t> decimal_up_to(BytesView digits, uint32_t most) {
-  uint32_t number = 0;
-  const auto [end, error] = std::from_chars(digits.begin(), digits.end(), number);
-  if (error != std::errc() || end != digits.end() || number > most) return std::nullopt;
+  const auto number = parse_as<uint32_t>(digits);
+  if (!number || *number > most) return std::nullopt;
   return number;
 }
 

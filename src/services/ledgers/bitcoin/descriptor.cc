@@ -4,6 +4,7 @@
 #include <charconv>
 #include <ranges>
 
+#include "engine/base/parse_as.h"
 #include "services/ledgers/bitcoin/address.h"
 #include "services/ledgers/bitcoin/output_form.h"
 #include "services/ledgers/bitcoin/script.h"
@@ -42,13 +43,12 @@ Result<std::vector<uint32_t>> parse_path(std::string_view text) {
     std::string_view step(part);
     const bool is_hardened = step.ends_with('h') || step.ends_with('\'');
     if (is_hardened) step.remove_suffix(1);
-    uint32_t number = 0;
-    const auto [end, error] = std::from_chars(step.begin(), step.end(), number);
-    if (error != std::errc() || end != step.end() || number >= ledgers::hardened)
+    const auto number = parse_as<uint32_t>(step);
+    if (!number || *number >= ledgers::hardened)
       return fail(ErrorCode::invalid_argument, "Key path value '{}' is not a valid uint32", ledgers::shown(step));
     if (path.size() == path_steps_max)
       return fail(ErrorCode::invalid_argument, "a key path has at most {} steps", path_steps_max);
-    path.push_back(number | (is_hardened ? ledgers::hardened : 0));
+    path.push_back(*number | (is_hardened ? ledgers::hardened : 0));
   }
   return path;
 }

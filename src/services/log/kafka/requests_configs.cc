@@ -1,8 +1,8 @@
 // Requests about the settings of topics and brokers.
 #include <algorithm>
-#include <charconv>
 
 #include "engine/base/contains.h"
+#include "engine/base/parse_as.h"
 #include "services/log/group_settings.h"
 #include "services/log/kafka/broker.h"
 #include "services/log/kafka/server.h"
@@ -183,13 +183,6 @@ Result<SettingsChange> read_change(const IncrementalAlterConfigsRequest::Resourc
   return change;
 }
 
-template <class Number>
-std::optional<Number> whole_number(std::string_view text) {
-  Number number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  return error == std::errc() && end == text.data() + text.size() ? std::optional(number) : std::nullopt;
-}
-
 /// The throttles that would change; one that is deleted has an empty value.
 Result<SettingValues> read_throttles(const IncrementalAlterConfigsRequest::Resource& asked, const SettingValues& now) {
   SettingValues change;
@@ -200,7 +193,7 @@ Result<SettingValues> read_throttles(const IncrementalAlterConfigsRequest::Resou
       if (now.contains(config.name)) change[config.name] = "";
       continue;
     }
-    const auto rate = whole_number<int64_t>(config.value.value_or(""));
+    const auto rate = parse_as<int64_t>(config.value.value_or(""));
     if (config.operation != ConfigOperation::set || !rate || *rate < 0)
       return fail(ErrorCode::invalid_argument, "{} can only be deleted, or set to a number of 0 or more", config.name);
     change[config.name] = std::to_string(*rate);
@@ -210,7 +203,7 @@ Result<SettingValues> read_throttles(const IncrementalAlterConfigsRequest::Resou
 
 Task<Status> alter_throttles(PartitionedLog& log, const IncrementalAlterConfigsRequest::Resource& asked,
                              bool validate_only) {
-  const NodeId node{whole_number<uint32_t>(asked.name).value_or(0)};
+  const NodeId node{parse_as<uint32_t>(asked.name).value_or(0)};
   CO_TRY(const SettingValues change, read_throttles(asked, log.topics().throttles(node)));
   if (log.context().member.cluster.node(node) == nullptr)
     co_return fail(ErrorCode::invalid_argument, "Throttles are only supported for one broker, named by its id");

@@ -2,9 +2,9 @@
 
 #include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
-#include <charconv>
 
 #include "engine/base/ascii.h"
+#include "engine/base/parse_as.h"
 #include "engine/base/utf8.h"
 #include "services/log/registry/subjects.h"
 
@@ -16,14 +16,8 @@ namespace json = boost::json;
 
 constexpr size_t listed_schemas_max = 1000, listed_schema_bytes_max = 32 << 20;
 
-std::optional<int32_t> int32_in(std::string_view text) {
-  int32_t number = 0;
-  const auto [end, error] = std::from_chars(text.begin(), text.end(), number);
-  return error == std::errc() && end == text.end() ? std::optional(number) : std::nullopt;
-}
-
 Outcome<int32_t> version_in(const std::string& text) {
-  const std::optional<int32_t> number = folded(text) == "latest" ? Subjects::latest : int32_in(text);
+  const std::optional<int32_t> number = folded(text) == "latest" ? Subjects::latest : parse_as<int32_t>(text);
   if (number > 0 || number == Subjects::latest) return *number;
   return refuse(Code::invalid_version,
                 "The specified version '{}' is not a valid version id. Allowed values are between [1, 2^31-1] and the "
@@ -160,8 +154,8 @@ class RestCall {
 
   /// What `offset` and `limit` choose of so many items.
   std::pair<size_t, size_t> page_of(size_t count, size_t limit_max = SIZE_MAX) const {
-    const size_t first = std::min<size_t>(count, std::max(0, int32_in(parameter("offset")).value_or(0)));
-    const int32_t limit = int32_in(parameter("limit")).value_or(-1);
+    const size_t first = std::min<size_t>(count, std::max(0, parse_as<int32_t>(parameter("offset")).value_or(0)));
+    const int32_t limit = parse_as<int32_t>(parameter("limit")).value_or(-1);
     return {first, first + std::min({count - first, limit_max, limit > 0 ? static_cast<size_t>(limit) : SIZE_MAX})};
   }
 
@@ -225,7 +219,7 @@ class RestCall {
   }
 
   Reply show_id() const {
-    const std::optional<int32_t> id = int32_in(word(2));
+    const std::optional<int32_t> id = parse_as<int32_t>(word(2));
     if (!id) return no_such_path();
     TRY(const auto uses, subjects_.uses(*id));
     if (word(3) == "subjects" || word(3) == "versions") {

@@ -1,7 +1,6 @@
 #include "services/log/service/log_backup.h"
 
-#include <charconv>
-
+#include "engine/base/parse_as.h"
 #include "engine/runtime/timeout.h"
 #include "services/log/records/batch_packer.h"
 #include "services/log/service/saved_offsets.h"
@@ -25,10 +24,7 @@ constexpr size_t refill_bytes = 1 << 20, refill_batches = 2000;
 
 /// None unless the part's name is the prefix and a number.
 std::optional<uint64_t> number_in_part(std::string_view part, std::string_view prefix) {
-  uint64_t number = 0;
-  if (!part.starts_with(prefix)) return std::nullopt;
-  const auto [end, error] = std::from_chars(part.data() + prefix.size(), part.data() + part.size(), number);
-  return error == std::errc() && end == part.data() + part.size() ? std::optional(number) : std::nullopt;
+  return part.starts_with(prefix) ? parse_as<uint64_t>(part.substr(prefix.size())) : std::nullopt;
 }
 
 /// In the place of a saved topic's replication factor: the default of the cluster that restores it.

@@ -1,11 +1,11 @@
 #include "services/queues/admin/json.h"
 
 #include <boost/json.hpp>
-#include <charconv>
 #include <cmath>
 
 #include "engine/base/base64.h"
 #include "engine/base/hash.h"
+#include "engine/base/parse_as.h"
 #include "engine/base/utf8.h"
 #include "front/http/http_message.h"
 #include "services/queues/limits.h"
@@ -239,10 +239,9 @@ uint64_t JsonMembers::number(std::string_view name, uint64_t otherwise) {
   const json::value* member = find(name);
   if (member == nullptr) return otherwise;
   const std::string digits = member->is_string() ? Bytes(member->get_string()) : json::serialize(*member);
-  uint64_t value = 0;
-  const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), value);
-  if (error != std::errc() || end != digits.data() + digits.size()) refuse(name, "a whole number that is not negative");
-  return value;
+  const auto value = parse_as<uint64_t>(digits);
+  if (!value) refuse(name, "a whole number that is not negative");
+  return value.value_or(0);
 }
 
 Bytes JsonMembers::table(std::string_view name) {

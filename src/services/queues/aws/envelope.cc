@@ -1,11 +1,11 @@
 #include "services/queues/aws/envelope.h"
 
 #include <boost/json.hpp>
-#include <charconv>
 
 #include "engine/base/ascii.h"
 #include "engine/base/base64.h"
 #include "engine/base/digest.h"
+#include "engine/base/parse_as.h"
 #include "services/queues/limits.h"
 #include "services/queues/message/parse.h"
 
@@ -87,9 +87,7 @@ Field header_of(const Attribute& attribute) {
   const Bytes& value = attribute.value();
   if (is_binary(attribute)) return {.type = 'x', .content = value};
   if (base_type(attribute) != "Number") return Field::of_text(value);
-  int64_t whole = 0;
-  const auto [end, error] = std::from_chars(value.data(), value.data() + value.size(), whole);
-  if (error == std::errc() && end == value.data() + value.size()) return Field::of_integer(whole);
+  if (const auto whole = parse_as<int64_t>(value)) return Field::of_integer(*whole);
   const std::optional<double> real = number_in(value);
   return real ? Field::of_real(*real) : Field::of_text(value);
 }
@@ -168,9 +166,8 @@ std::string digest_of(const Attributes& attributes) {
 
 std::optional<double> number_in(BytesView text) {
   if (text.starts_with('+')) text.remove_prefix(1);
-  double number = 0;
-  const auto [end, error] = std::from_chars(text.begin(), text.end(), number);
-  return error == std::errc() && end == text.end() && std::isfinite(number) ? std::optional(number) : std::nullopt;
+  const auto number = parse_as<double>(text);
+  return number && std::isfinite(*number) ? number : std::nullopt;
 }
 
 bool is_token(BytesView text) {

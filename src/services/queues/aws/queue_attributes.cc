@@ -4,6 +4,7 @@
 #include <charconv>
 
 #include "engine/base/ascii.h"
+#include "engine/base/parse_as.h"
 #include "services/queues/store/policy.h"
 #include "services/queues/store/records.h"
 
@@ -204,11 +205,9 @@ Checked<Bytes> QueueAttributes::check(BytesView name, BytesView value, bool crea
   const auto invalid = [&] { return fault("InvalidAttributeValue", "Invalid value for the parameter {}.", name); };
   switch (setting->type) {
     case Setting::Type::number: {
-      int64_t number = 0;
-      const auto [end, error] = std::from_chars(value.begin(), value.end(), number);
-      if (error != std::errc() || end != value.end() || number < setting->least || number > setting->most)
-        return invalid();
-      return std::to_string(number);
+      const auto number = parse_as<int64_t>(value);
+      if (!number || *number < setting->least || *number > setting->most) return invalid();
+      return std::to_string(*number);
     }
     case Setting::Type::flag:
       if (folded(value) != "true" && folded(value) != "false") return invalid();

@@ -1,9 +1,9 @@
 #include "services/queues/aws/topics.h"
 
 #include <boost/json.hpp>
-#include <charconv>
 
 #include "engine/base/hash.h"
+#include "engine/base/parse_as.h"
 #include "engine/base/utf8.h"
 #include "services/queues/aws/envelope.h"
 
@@ -107,9 +107,8 @@ Task<Result<bool>> replace_arguments(Call& call, const Binding& binding, FieldTa
 }
 
 std::optional<size_t> topic_message_size(BytesView digits) {
-  size_t bytes = 0;
-  const auto [end, error] = std::from_chars(digits.begin(), digits.end(), bytes);
-  if (error != std::errc() || end != digits.end() || bytes < 1024 || bytes > sqs_message_bytes_max) return std::nullopt;
+  const auto bytes = parse_as<size_t>(digits);
+  if (!bytes || *bytes < 1024 || *bytes > sqs_message_bytes_max) return std::nullopt;
   return bytes;
 }
 

@@ -1,11 +1,11 @@
 #include "services/queues/aws/wire.h"
 
 #include <boost/json.hpp>
-#include <charconv>
 #include <map>
 #include <ranges>
 
 #include "engine/base/ascii.h"
+#include "engine/base/parse_as.h"
 #include "engine/base/utf8.h"
 #include "engine/base/work.h"
 #include "services/queues/errors.h"
@@ -46,12 +46,6 @@ const Collection* collection_named(BytesView name, BytesView Collection::* by) {
   return found != std::end(collections) ? found : nullptr;
 }
 
-std::optional<int64_t> integer_in(BytesView text) {
-  int64_t number = 0;
-  const auto [end, error] = std::from_chars(text.begin(), text.end(), number);
-  return error == std::errc() && end == text.end() ? std::optional(number) : std::nullopt;
-}
-
 /// A.B=c becomes {"A": {"B": "c"}}.
 Checked<void> add_parameter(json::object& tree, BytesView name, BytesView value) {
   if (!is_utf8(name) || !is_utf8(value)) return fault("MalformedQueryString", "The parameters are not UTF-8.");
@@ -73,7 +67,7 @@ json::value shaped(json::value tree, bool is_sqs);
 json::array items_of(json::object numbered, bool is_sqs) {
   std::map<int64_t, json::value*> sorted;
   for (auto& [name, value] : numbered)
-    if (const auto number = integer_in(name)) sorted[*number] = &value;
+    if (const auto number = parse_as<int64_t>(name)) sorted[*number] = &value;
   json::array items;
   for (const auto& [number, value] : sorted) items.push_back(shaped(std::move(*value), is_sqs));
   if (sorted.empty()) items.push_back(shaped(std::move(numbered), is_sqs));
@@ -290,7 +284,7 @@ Checked<std::optional<int64_t>> Parameters::number(std::string_view name) const 
   const json::value* value = object_->if_contains(name);
   if (value == nullptr || value->is_null()) return std::nullopt;
   if (value->is_int64()) return value->get_int64();
-  if (const auto parsed = integer_in(text(name).value_or(""))) return parsed;
+  if (const auto parsed = parse_as<int64_t>(text(name).value_or(""))) return parsed;
   return fault("InvalidParameterValueException", "Value {} for parameter {} is invalid. Reason: Must be an integer.",
                json::serialize(*value), name);
 }

@@ -4,6 +4,7 @@
 #include <charconv>
 
 #include "engine/base/assert.h"
+#include "engine/base/parse_as.h"
 #include "services/queues/limits.h"
 
 namespace asterism::queues {
@@ -81,13 +82,11 @@ Bytes Properties::encode() const {
 
 Result<std::optional<uint64_t>> Properties::ttl_ms() const {
   if (!expiration) return std::nullopt;
-  uint64_t ms = 0;
-  const char* end = expiration->data() + expiration->size();
-  const auto [stop, error] = std::from_chars(expiration->data(), end, ms);
-  if (error != std::errc() || stop != end || ms > ttl_ms_max)
+  const auto ms = parse_as<uint64_t>(*expiration);
+  if (!ms || *ms > ttl_ms_max)
     return fail(ErrorCode::invalid_argument, "invalid expiration '{}': it must be 0 to {} milliseconds", *expiration,
                 ttl_ms_max);
-  return ms;
+  return *ms;
 }
 
 std::optional<int64_t> Properties::timestamp_ms() const {

@@ -5,6 +5,7 @@
 #include <span>
 
 #include "engine/base/ascii.h"
+#include "engine/base/parse_as.h"
 #include "engine/base/utf8.h"
 
 namespace asterism::queues {
@@ -328,9 +329,8 @@ Value converted(const Value& value, const Value& other) {
   const Bytes* text = std::get_if<Bytes>(&value);
   if (text == nullptr || std::holds_alternative<Bytes>(other)) return value;
   if (std::holds_alternative<bool>(other)) return folded(*text) == "true";
-  double number = 0;
-  const auto [end, error] = std::from_chars(text->data(), text->data() + text->size(), number);
-  return error == std::errc() && end == text->data() + text->size() ? Value(number) : value;
+  const auto number = parse_as<double>(*text);
+  return number ? Value(*number) : value;
 }
 
 Value apply_operator(const Selector::Node& node, const Value& left, const Value& right) {

@@ -1,9 +1,9 @@
 #include "services/queues/routing/topology.h"
 
-#include <charconv>
 #include <tuple>
 
 #include "engine/base/hash.h"
+#include "engine/base/parse_as.h"
 #include "services/queues/limits.h"
 #include "services/queues/message/parse.h"
 
@@ -103,9 +103,8 @@ bool Binding::operator<(const Binding& other) const {
 }
 
 uint32_t Binding::hash_weight() const {
-  uint32_t weight = 0;
-  const auto [end, error] = std::from_chars(key.data(), key.data() + key.size(), weight);
-  return error == std::errc() && end == key.data() + key.size() && weight <= hash_weight_max ? weight : 0;
+  const auto weight = parse_as<uint32_t>(key);
+  return weight && *weight <= hash_weight_max ? *weight : 0;
 }
 
 static std::optional<Exchange::Type> exchange_type_named(BytesView name) {

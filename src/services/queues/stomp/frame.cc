@@ -1,7 +1,6 @@
 #include "services/queues/stomp/frame.h"
 
-#include <charconv>
-
+#include "engine/base/parse_as.h"
 #include "services/queues/limits.h"
 
 namespace asterism::queues::stomp {
@@ -54,9 +53,8 @@ Result<BytesView> Frame::required(BytesView name) const {
 Result<std::optional<uint64_t>> Frame::number(BytesView name, uint64_t most) const {
   const std::optional<BytesView> digits = header(name);
   if (!digits) return std::nullopt;
-  uint64_t value = 0;
-  const auto [end, error] = std::from_chars(digits->begin(), digits->end(), value);
-  if (error == std::errc() && end == digits->end() && value <= most) return value;
+  const auto value = parse_as<uint64_t>(*digits);
+  if (value && *value <= most) return *value;
   return fail(ErrorCode::invalid_argument, "the header '{}' must be a number from 0 to {}", name, most);
 }
 

@@ -2,6 +2,7 @@
 
 #include <charconv>
 
+#include "engine/base/parse_as.h"
 #include "services/queues/stomp/headers.h"
 
 namespace asterism::queues::stomp {
@@ -17,9 +18,7 @@ Result<BytesView> id_in(const Frame& frame) {
 
 Result<int64_t> consumer_priority_in(const Frame& frame) {
   const BytesView digits = frame.header("x-priority").value_or(frame.header("activemq.priority").value_or("0"));
-  int64_t priority = 0;
-  const auto [end, error] = std::from_chars(digits.begin(), digits.end(), priority);
-  if (error == std::errc() && end == digits.end()) return priority;
+  if (const auto priority = parse_as<int64_t>(digits)) return *priority;
   return fail(ErrorCode::invalid_argument, "the priority of a subscription must be an integer");
 }
 

@@ -3,9 +3,9 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <charconv>
 #include <span>
 
+#include "engine/base/parse_as.h"
 #include "services/queues/limits.h"
 #include "services/queues/message/selector.h"
 #include "services/queues/routing/topology.h"
@@ -50,9 +50,7 @@ class ArgumentReader {
     const Bytes name = Bytes(sqs_argument_prefix).append(attribute);
     const std::optional<BytesView> digits = text(name);
     if (!digits) return std::nullopt;
-    uint32_t value = 0;
-    const auto [end, error] = std::from_chars(digits->begin(), digits->end(), value);
-    if (error == std::errc() && end == digits->end()) return value;
+    if (const auto value = parse_as<uint32_t>(*digits)) return *value;
     return refuse(name, "it must be a string of digits");
   }
   std::optional<size_t> choice(std::string_view name, std::span<const std::string_view> choices) {

@@ -1,6 +1,6 @@
 #include "services/streams/iceberg/snapshots.h"
 
-#include <charconv>
+#include "engine/base/parse_as.h"
 
 namespace asterism::streams::iceberg {
 
@@ -21,9 +21,8 @@ bool merges_manifests(const Manifests& manifests) {
 
 /// None unless the text is a number that is not negative.
 std::optional<int64_t> number_in(const std::string& text) {
-  int64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  return error == std::errc() && end == text.data() + text.size() && number >= 0 ? std::optional(number) : std::nullopt;
+  const auto number = parse_as<int64_t>(text);
+  return number && *number >= 0 ? number : std::nullopt;
 }
 
 /// The entry as the manifest of a later snapshot has it.

@@ -1,6 +1,6 @@
 // Binds constants, parameters, casts, conditions and conditional expressions.
-#include <charconv>
 
+#include "engine/base/parse_as.h"
 #include "services/streams/sql/binder.h"
 #include "services/streams/types/array.h"
 #include "services/streams/types/formats.h"
@@ -18,10 +18,8 @@ SqlResult<Expression> bind_constant(const Node& node) {
 
   // The parser takes integers beyond 31 bits for fractions.
   const std::string_view digits = node["fval"]["fval"].text();
-  int64_t integer = 0;
-  const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), integer);
-  if (error == std::errc() && end == digits.data() + digits.size())
-    return constant(is_in_range(Type::int4, integer) ? Type::int4 : Type::int8, integer);
+  if (const auto integer = parse_as<int64_t>(digits))
+    return constant(is_in_range(Type::int4, *integer) ? Type::int4 : Type::int8, *integer);
   TRY(Value number, parse_text(Type::numeric, digits));
   return constant(Type::numeric, std::move(number));
 }

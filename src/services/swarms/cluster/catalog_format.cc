@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "engine/base/assert.h"
+#include "engine/base/parse_as.h"
 #include "services/swarms/wire/bencode.h"
 
 namespace asterism::swarms {
@@ -204,7 +205,7 @@ Bytes encode_query(const CatalogQuery& query) {
 CatalogQuery decode_query(BytesView bytes) {
   if (bytes.starts_with(torrent_query)) return query::Torrent{.id = Bytes(bytes.substr(1))};
   if (!bytes.starts_with(view_query)) return query::View{};
-  const query::View view{.known_revision = parse_decimal(bytes.substr(1))};
+  const query::View view{.known_revision = parse_as<uint64_t>(bytes.substr(1))};
   // A revision with leading zeros is malformed.
   return encode_query(view) == bytes ? view : query::View{};
 }
@@ -291,7 +292,7 @@ void RecentClients::put(const ClientTotals& latest) {
 }
 
 Bytes CatalogRevision::encode() const { return std::to_string(number); }
-CatalogRevision CatalogRevision::decode(BytesView stored) { return {.number = parse_decimal(stored).value_or(0)}; }
+CatalogRevision CatalogRevision::decode(BytesView stored) { return {.number = parse_as<uint64_t>(stored).value_or(0)}; }
 
 namespace catalog_key {
 

@@ -1,5 +1,6 @@
 #include "services/swarms/cluster/web_seed.h"
 
+#include "engine/base/parse_as.h"
 #include "engine/runtime/timeout.h"
 
 namespace asterism::swarms {
@@ -17,8 +18,8 @@ std::optional<ByteRange> parse_byte_range(const std::string* header, uint64_t si
   constexpr std::string_view unit = "bytes=";
   if (header == nullptr || !header->starts_with(unit) || !header->contains('-')) return std::nullopt;
   const std::string_view text = std::string_view(*header).substr(unit.size());
-  const auto first = parse_decimal(text.substr(0, text.find('-')));
-  const auto last = parse_decimal(text.substr(text.find('-') + 1));
+  const auto first = parse_as<uint64_t>(text.substr(0, text.find('-')));
+  const auto last = parse_as<uint64_t>(text.substr(text.find('-') + 1));
   if (text.starts_with('-') && last) return ByteRange{size - std::min(size, *last), size};
   if (!first || (last ? *last < *first : text.find('-') + 1 < text.size())) return std::nullopt;
   return ByteRange{std::min(*first, size), last && *last < size ? *last + 1 : size};

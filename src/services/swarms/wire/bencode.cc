@@ -90,11 +90,4 @@ Bencoder& Bencoder::texts(BytesView key, std::span<const std::string> values) {
   return end();
 }
 
-std::optional<uint64_t> parse_decimal(std::string_view text) {
-  uint64_t value = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return value;
-}
-
 }  // namespace asterism::swarms

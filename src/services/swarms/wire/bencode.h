@@ -55,7 +55,4 @@ class Bencoder {
   Bytes out_;
 };
 
-/// Decimal digits and nothing else.
-std::optional<uint64_t> parse_decimal(std::string_view text);
-
 }  // namespace asterism::swarms

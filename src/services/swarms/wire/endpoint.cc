@@ -4,6 +4,7 @@
 #include <boost/url/ipv6_address.hpp>
 #include <ranges>
 
+#include "engine/base/parse_as.h"
 #include "services/swarms/wire/bencode.h"
 
 namespace asterism::swarms {
@@ -46,7 +47,7 @@ void expand_all(BytesView endpoints, size_t size, std::vector<Address>& out) {
 std::optional<Address> parse_host_and_port(std::string_view text) {
   const size_t colon = text.rfind(':');
   if (colon == std::string_view::npos || colon == 0) return std::nullopt;
-  const auto port = parse_decimal(text.substr(colon + 1));
+  const auto port = parse_as<uint64_t>(text.substr(colon + 1));
   if (!port || *port > UINT16_MAX) return std::nullopt;
   std::string_view host = text.substr(0, colon);
   if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "engine/base/parse_as.h"
 #include "engine/base/utf8.h"
 #include "services/swarms/wire/bencode.h"
 #include "services/swarms/wire/digest.h"
@@ -18,7 +19,7 @@ Result<Announce> parse_announce(const HttpRequest& request) {
     return value != nullptr ? *value : std::string();
   };
   const auto number = [&](std::string_view name, uint64_t absent) {
-    return parse_decimal(text(name)).value_or(absent);
+    return parse_as<uint64_t>(text(name)).value_or(absent);
   };
   const auto malformed = [](const char* name) {
     return fail(ErrorCode::invalid_argument, "the parameter {} is missing or malformed", name);

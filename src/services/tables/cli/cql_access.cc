@@ -2,8 +2,8 @@
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
-#include <charconv>
 
+#include "engine/base/parse_as.h"
 #include "engine/runtime/real/files.h"
 #include "engine/runtime/real/terminal.h"
 #include "engine/runtime/real/tls.h"
@@ -69,9 +69,8 @@ Result<Address> parse_cql_address(const std::string& text) {
   if (host == "localhost") host = "127.0.0.1";
   Address address{host, default_port};
   if (!port.empty()) {
-    const char* end = port.data() + port.size();
-    const auto [at, error] = std::from_chars(port.data() + 1, end, address.port);
-    if (error != std::errc() || at != end || address.port == 0) return wrong();
+    address.port = parse_as<uint16_t>(port.substr(1)).value_or(0);
+    if (address.port == 0) return wrong();
   }
   if (host.empty() || host.find_first_not_of("0123456789abcdefABCDEF.:%") != std::string::npos) return wrong();
   return address;

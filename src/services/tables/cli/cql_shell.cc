@@ -5,6 +5,7 @@
 #include <csignal>
 
 #include "engine/base/ascii.h"
+#include "engine/base/parse_as.h"
 #include "engine/base/utf8.h"
 #include "engine/runtime/real/files.h"
 #include "engine/runtime/real/text_decoder.h"
@@ -340,17 +341,15 @@ bool CqlShell::set_expand(std::string_view word) {
 }
 
 bool CqlShell::set_paging(std::string_view word) {
-  int32_t size = 0;
-  const auto read = std::from_chars(word.data(), word.data() + word.size(), size);
+  const auto size = parse_as<int32_t>(word);
   if (word == "OFF" || word == "off")
     page_size_ = 0;
   else if (word == "ON" || word == "on")
     page_size_ = 100;
-  else if (!word.empty() &&
-           (read.ec != std::errc() || read.ptr != word.data() + word.size() || size < 1 || size > page_size_max))
+  else if (!word.empty() && (!size || *size < 1 || *size > page_size_max))
     return refuse(fmt::format("PAGING takes OFF, or rows on a page: 1 to {}", page_size_max));
   else if (!word.empty())
-    page_size_ = size;
+    page_size_ = *size;
   say(page_size_ == 0 ? "Paging is off." : fmt::format("Pages of {}.", plural(page_size_, "row")));
   return true;
 }

@@ -5,6 +5,7 @@
 #include <charconv>
 
 #include "engine/base/hash.h"
+#include "engine/base/parse_as.h"
 #include "engine/base/utf8.h"
 #include "front/command/output.h"
 #include "services/tables/cli/cql_json.h"
@@ -21,19 +22,18 @@ constexpr size_t key_bytes_max = 65'535;
 
 template <class Int>
 bool append_int(BytesView text, Bytes& out) {
-  Int value = 0;
-  const auto read = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (read.ec != std::errc() || read.ptr != text.data() + text.size()) return false;
+  const auto value = parse_as<Int>(text);
+  if (!value) return false;
   ByteWriter writer(out);
   writer.u32_be(sizeof(Int));
   if constexpr (sizeof(Int) == 8)
-    writer.u64_be(static_cast<uint64_t>(value));
+    writer.u64_be(static_cast<uint64_t>(*value));
   else if constexpr (sizeof(Int) == 4)
-    writer.u32_be(static_cast<uint32_t>(value));
+    writer.u32_be(static_cast<uint32_t>(*value));
   else if constexpr (sizeof(Int) == 2)
-    writer.u16_be(static_cast<uint16_t>(value));
+    writer.u16_be(static_cast<uint16_t>(*value));
   else
-    writer.u8(static_cast<uint8_t>(value));
+    writer.u8(static_cast<uint8_t>(*value));
   return true;
 }
 

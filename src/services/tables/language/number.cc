@@ -1,10 +1,10 @@
 #include "services/tables/language/number.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cstdint>
 
 #include "engine/base/ascii.h"
+#include "engine/base/parse_as.h"
 #include "services/tables/language/type.h"
 #include "services/tables/language/varint.h"
 
@@ -46,10 +46,9 @@ bool read_decimal(std::string_view text, Written& out) {
     text.remove_prefix(1);
     if (text.empty() || !is_digit(text[0])) return false;
   }
-  int32_t exponent = 0;
-  auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), exponent);
-  if (error != std::errc() || end != text.data() + text.size()) return false;
-  out.scale -= exponent;
+  const auto exponent = parse_as<int32_t>(text);
+  if (!exponent) return false;
+  out.scale -= *exponent;
   return true;
 }
 

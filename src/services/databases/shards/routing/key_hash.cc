@@ -4,6 +4,8 @@
 #include <bit>
 #include <charconv>
 
+#include "engine/base/parse_as.h"
+
 namespace asterism::databases::shards {
 
 namespace {
@@ -93,10 +95,9 @@ std::optional<KeyHash> hash_of_digits(std::string_view text) {
   text.remove_prefix(std::min(text.size(), text.find_first_not_of(blanks)));
   text = text.substr(0, text.find_last_not_of(blanks) + 1);
   if (text.starts_with('+')) text.remove_prefix(1);
-  int64_t value = 0;
-  const auto [end, error] = std::from_chars(text.begin(), text.end(), value);
-  if (error != std::errc() || end != text.end()) return std::nullopt;
-  return hash_of_integer(value);
+  const auto value = parse_as<int64_t>(text);
+  if (!value) return std::nullopt;
+  return hash_of_integer(*value);
 }
 
 std::optional<KeyHash> hash_of_uuid(std::string_view text) {

@@ -1,5 +1,5 @@
-#include <charconv>
 
+#include "engine/base/parse_as.h"
 #include "engine/base/utf8.h"
 #include "services/ledgers/bitcoin/rpc/forms.h"
 #include "services/ledgers/shown.h"
@@ -19,10 +19,8 @@ Outcome<Address> parse_address(std::string_view text) {
   const size_t colon = text.rfind(':');
   if (colon != text.npos && (text.find(':') == colon || text[colon - 1] == ']')) {
     address.host = text.substr(0, colon);
-    const char* end = text.data() + text.size();
-    const auto [at, error] = std::from_chars(text.data() + colon + 1, end, address.port);
-    if (error != std::errc() || at != end || address.port == 0)
-      return refuse(Code::parameter, "'{}' has no port", text);
+    address.port = parse_as<uint16_t>(text.substr(colon + 1)).value_or(0);
+    if (address.port == 0) return refuse(Code::parameter, "'{}' has no port", text);
   }
   if (address.host.starts_with('[') && address.host.ends_with(']')) {
     address.host = address.host.substr(1, address.host.size() - 2);

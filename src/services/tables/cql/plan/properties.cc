@@ -1,7 +1,8 @@
 #include "services/tables/cql/plan/properties.h"
 
 #include <algorithm>
-#include <charconv>
+
+#include "engine/base/parse_as.h"
 
 namespace asterism::cql {
 
@@ -58,16 +59,8 @@ Answer<double> number_property(std::string_view name, const Term& value) {
   return *number;
 }
 
-template <class Number>
-static std::optional<Number> parse_number(std::string_view text) {
-  Number number{};
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return number;
-}
-
-std::optional<int64_t> to_int(std::string_view text) { return parse_number<int64_t>(text); }
-std::optional<double> to_number(std::string_view text) { return parse_number<double>(text); }
+std::optional<int64_t> to_int(std::string_view text) { return parse_as<int64_t>(text); }
+std::optional<double> to_number(std::string_view text) { return parse_as<double>(text); }
 
 bool same_word(std::string_view a, std::string_view b) {
   const auto lower = [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; };
