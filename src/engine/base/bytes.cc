@@ -2,6 +2,12 @@
 
 namespace asterism {
 
+Bytes after_prefix(BytesView prefix) {
+  Bytes end(prefix.substr(0, prefix.find_last_not_of('\xff') + 1));
+  if (!end.empty()) ++end.back();
+  return end;
+}
+
 size_t store_varint(char* to, uint64_t value) {
   // Up to eight bytes without a loop, as ByteReader::long_varint reads them.
   if (value < uint64_t{1} << 56) {

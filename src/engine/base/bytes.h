@@ -45,6 +45,9 @@ void store_little_endian(char* to, Int value) {
 inline constexpr size_t varint_bytes_max = 10;
 size_t store_varint(char* to, uint64_t value);
 
+/// The least key that is greater than all keys with the prefix. Empty if there is none: the prefix has only bytes ff.
+Bytes after_prefix(BytesView prefix);
+
 /// Appends to a buffer that the caller owns and that must outlive the writer.
 class ByteWriter {
  public:

@@ -60,16 +60,9 @@ RecordKey parse_record_key(BytesView key) {
   return parts;
 }
 
-/// The first key behind all that begin with the prefix, which has a byte below ff.
-Bytes end_of(Bytes prefix) {
-  while (prefix.back() == '\xff') prefix.pop_back();
-  ++prefix.back();
-  return prefix;
-}
-
 /// Visits the keys that begin with the prefix, from prefix + from on. The visitor gets them without the prefix.
 Status scan_below(const OrderedMap& map, const Bytes& prefix, BytesView from, const OrderedMap::Visit& visit) {
-  return map.scan(Bytes(prefix).append(from), end_of(prefix),
+  return map.scan(Bytes(prefix).append(from), after_prefix(prefix),
                   [&](BytesView key, BytesView value) { return visit(key.substr(prefix.size()), value); });
 }
 

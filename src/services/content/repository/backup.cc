@@ -15,7 +15,7 @@ constexpr std::string_view saved_key = "keys/", saved_name = "names/", saved_pin
 /// The first key of the kind behind `after`, without the kind.
 Result<std::optional<Pairs::value_type>> pair_after(const FrozenMap& map, KeyKind kind, const Bytes& after) {
   std::optional<Pairs::value_type> pair;
-  TRY_STATUS(map.scan(key_of(kind, after + '\0'), end_of(key_of(kind)), [&](BytesView key, BytesView value) {
+  TRY_STATUS(map.scan(key_of(kind, after + '\0'), after_prefix(key_of(kind)), [&](BytesView key, BytesView value) {
     pair.emplace(key.substr(1), value);
     return false;
   }));

@@ -10,14 +10,6 @@ Bytes key_of(KeyKind kind, uint64_t number, BytesView rest) {
   return key.append(rest);
 }
 
-Bytes end_of(BytesView prefix) {
-  const size_t last = prefix.find_last_not_of('\xff');
-  ASSERT(last != BytesView::npos);  // the kind is a letter
-  Bytes end(prefix.substr(0, last + 1));
-  end.back() = static_cast<char>(static_cast<uint8_t>(end.back()) + 1);
-  return end;
-}
-
 Cid node_of(const Cid& cid) {
   const bool is_leaf = cid.codec == codec::json || cid.codec == codec::cbor || cid.codec == codec::libp2p_key;
   return {.version = 1, .codec = is_leaf ? codec::raw : cid.codec, .hash = cid.hash};
@@ -36,7 +28,7 @@ Result<bool> read_record(const OrderedMap& map, BytesView key, google::protobuf:
 
 Result<Pairs> first_pairs(const OrderedMap& map, BytesView prefix, size_t max) {
   Pairs pairs;
-  TRY_STATUS(map.scan(prefix, end_of(prefix), [&](BytesView key, BytesView value) {
+  TRY_STATUS(map.scan(prefix, after_prefix(prefix), [&](BytesView key, BytesView value) {
     pairs.emplace_back(key.substr(prefix.size()), value);
     return pairs.size() < max;
   }));

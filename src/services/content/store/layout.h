@@ -30,8 +30,6 @@ enum class KeyKind : char {
 
 inline Bytes key_of(KeyKind kind, BytesView rest = {}) { return static_cast<char>(kind) + Bytes(rest); }
 Bytes key_of(KeyKind kind, uint64_t number, BytesView rest = {});
-/// The least key behind all that begin with this one.
-Bytes end_of(BytesView prefix);
 
 /// The CID of version 1; with the codec raw for all codecs that have no links.
 Cid node_of(const Cid& cid);

@@ -301,7 +301,7 @@ Status ContentState::find_unused_packs(proto::Answer& answer) const {
     if (!std::ranges::binary_search(sessions, session, {}, &Pairs::value_type::first)) answer.add_packs(id);
     return found && static_cast<size_t>(answer.packs_size()) < packs_at_once;
   };
-  TRY_STATUS(map_.scan(key_of(KeyKind::empty_pack), end_of(key_of(KeyKind::empty_pack)), visit));
+  TRY_STATUS(map_.scan(key_of(KeyKind::empty_pack), after_prefix(key_of(KeyKind::empty_pack)), visit));
   return status;
 }
 

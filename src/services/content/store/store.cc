@@ -118,7 +118,7 @@ Task<Result<std::optional<Bytes>>> Store::get(Bytes key) {
 Task<Result<Pairs>> Store::list(KeyKind kind, Bytes from, uint32_t max) {
   proto::Question question;
   question.mutable_range()->set_from(key_of(kind, from));
-  question.mutable_range()->set_to(end_of(key_of(kind)));
+  question.mutable_range()->set_to(after_prefix(key_of(kind)));
   question.mutable_range()->set_max(max);
   CO_TRY(const proto::Answer answer, co_await ask(std::move(question)));
   Pairs pairs;

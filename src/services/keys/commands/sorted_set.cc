@@ -62,7 +62,7 @@ Result<uint64_t> SortedSet::rank_of(double score, BytesView member) {
 }
 
 Result<uint64_t> SortedSet::rank_behind(double score) {
-  TRY(const uint64_t rank, tree_.rank_of(end_of(order_key(score))));
+  TRY(const uint64_t rank, tree_.rank_of(after_prefix(order_key(score))));
   return rank - size();
 }
 

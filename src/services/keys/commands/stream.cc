@@ -90,7 +90,7 @@ Status StoredStream::save() {
 
 Result<Ranks> StoredStream::under(BytesView prefix) {
   TRY(const uint64_t from, key.members.rank_of(prefix));
-  TRY(const uint64_t to, key.members.rank_of(end_of(prefix)));
+  TRY(const uint64_t to, key.members.rank_of(after_prefix(prefix)));
   return Ranks{from, to};
 }
 

@@ -65,7 +65,7 @@ Task<Status> RedisBackup::save(std::string part, BackupWriter& out) {
   const group::FrozenMap map(context_.member.state(), groups_.set().id(group),
                              *groups_.set().machine(group)->stored_map());
   CO_TRY_STATUS(co_await out.add(part, replica->depth() == 0 ? "" : Bytes(1, static_cast<char>(replica->depth()))));
-  co_return co_await save_pairs(map, Bytes(group_set::service_prefix), end_of(group_set::service_prefix), out);
+  co_return co_await save_pairs(map, Bytes(group_set::service_prefix), after_prefix(group_set::service_prefix), out);
 }
 
 Task<Status> RedisBackup::check_empty(uint32_t group) {

@@ -24,7 +24,7 @@ size_t stored_pieces(Nodes& nodes, uint32_t at) {
   nodes.simulation.run_for(3s);  // for a checkpoint
   const Bytes prefix = Bytes(group_set::service_prefix) + layout::piece_kind;
   const Bytes from = group::stored_key(nodes.node(at).group(), 0, group::entry_kind, prefix);
-  auto stored = nodes.node(at).state().map().iterate({.lower = from, .upper = end_of(from)});
+  auto stored = nodes.node(at).state().map().iterate({.lower = from, .upper = after_prefix(from)});
   size_t count = 0;
   for (stored.seek_first(); stored.valid(); stored.next()) ++count;
   return count;

@@ -64,10 +64,4 @@ void Draft::drop_changes() {
   while (has_changes()) spend_work(staged_.take_changes(changes_at_once).size());
 }
 
-Bytes end_of(BytesView prefix) {
-  Bytes end(prefix.substr(0, prefix.find_last_not_of('\xff') + 1));
-  end.back() = static_cast<char>(static_cast<uint8_t>(end.back()) + 1);
-  return end;
-}
-
 }  // namespace asterism::keys

@@ -34,7 +34,4 @@ class Draft {
   StagedMap staged_;
 };
 
-/// The first key behind all that begin with the prefix, which has a byte below ff.
-Bytes end_of(BytesView prefix);
-
 }  // namespace asterism::keys

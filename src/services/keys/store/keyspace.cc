@@ -197,7 +197,7 @@ Status Keyspace::store(Key& key) {
 }
 
 Status Keyspace::add_garbage(BytesView prefix) {
-  return draft.put(layout::garbage(head.garbage_end++), encode_range(prefix, end_of(prefix)));
+  return draft.put(layout::garbage(head.garbage_end++), encode_range(prefix, after_prefix(prefix)));
 }
 
 Status Keyspace::drop_pages(const Tree& tree) {
@@ -218,7 +218,7 @@ Status Keyspace::scan(uint32_t database, uint64_t order, const std::function<boo
   const bool has_slots = head.end_slot != 0 && database == 0;
   if (has_slots) order = std::max(order, layout::first_order_of(head.first_slot));
   const Bytes end = has_slots ? layout::records_from(stored.space, layout::first_order_of(head.end_slot))
-                              : end_of(layout::records(stored.space));
+                              : after_prefix(layout::records(stored.space));
   if (has_slots && order >= layout::first_order_of(head.end_slot)) return {};
   return draft.scan(layout::records_from(stored.space, order), end, [&](BytesView key, BytesView record) {
     const Key::Stored found = stored_in(record);
@@ -233,7 +233,7 @@ Status Keyspace::scan(uint32_t database, uint64_t order, const std::function<boo
 
 Status Keyspace::scan_expiring(const std::function<bool(uint32_t database, BytesView name)>& visit) {
   const Bytes from = layout::of(layout::expiry_kind, {head.first_expiry_ms});
-  return draft.scan(from, end_of(layout::of(layout::expiry_kind)), [&](BytesView key, BytesView) {
+  return draft.scan(from, after_prefix(layout::of(layout::expiry_kind)), [&](BytesView key, BytesView) {
     const auto owner = std::ranges::find(head.databases, layout::number_in(key, 1), &Head::Database::space);
     const auto database = static_cast<uint32_t>(owner - head.databases.begin());
     return database >= databases || visit(database, layout::rest_in(key, 2));
@@ -355,7 +355,7 @@ Result<size_t> Keyspace::sweep_expired() {
     return expired.size() < tidied_records_max && bytes < tidied_bytes_max &&
            living < expired.size() + swept_living_slack;
   };
-  TRY_STATUS(draft.scan(layout::record(space, layout::rest_in(first, 2)), end_of(layout::records(space)), visit));
+  TRY_STATUS(draft.scan(layout::record(space, layout::rest_in(first, 2)), after_prefix(layout::records(space)), visit));
   const auto database = static_cast<uint32_t>(owner - head.databases.begin());
   for (const Tree::Item& record : expired) {
     TRY(Key key, load(database, layout::rest_in(record.key, 2), record.value));
@@ -380,7 +380,7 @@ Status Keyspace::remove_expired() {
     TRY_STATUS(draft.put(std::move(entry.key), std::nullopt));
   }
   head.first_expiry_ms = 0;
-  return draft.scan(from, end_of(layout::of(layout::expiry_kind)), [this](BytesView key, BytesView) {
+  return draft.scan(from, after_prefix(layout::of(layout::expiry_kind)), [this](BytesView key, BytesView) {
     head.first_expiry_ms = layout::number_in(key, 0);
     return false;
   });

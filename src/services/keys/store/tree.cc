@@ -101,7 +101,7 @@ Status Tree::copy_pages() {
   std::vector<Item> copies;
   const Bytes from = layout::pages(std::exchange(number_, ++*counter_));
   Status held;
-  TRY_STATUS(draft_->scan(from, end_of(from), [&](BytesView key, BytesView value) {
+  TRY_STATUS(draft_->scan(from, after_prefix(from), [&](BytesView key, BytesView value) {
     copies.push_back({layout::page(number_, layout::number_in(key, 1)), Bytes(value)});
     return (held = draft_->budget.hold(value.size())).has_value();
   }));

@@ -26,13 +26,6 @@ Result<Place> place_in(BytesView key) {
   return Place{.subject = std::string(key.substr(0, key.size() - number_bytes - 1)), .version = last_number(key)};
 }
 
-/// The prefix begins with a letter.
-Bytes end_of_keys(Bytes prefix) {
-  while (prefix.back() == '\xff') prefix.pop_back();
-  ++prefix.back();
-  return prefix;
-}
-
 template <class Message>
 Result<Message> parsed_message(const Bytes& bytes) {
   Message message;
@@ -69,7 +62,7 @@ Result<std::optional<Message>> Draft::get_message(const Bytes& key) const {
 
 Result<std::vector<std::pair<Bytes, Bytes>>> Draft::pairs_with(const Bytes& prefix) const {
   std::vector<std::pair<Bytes, Bytes>> pairs;
-  TRY_STATUS(map_->scan(prefix, end_of_keys(prefix), [&](BytesView key, BytesView value) {
+  TRY_STATUS(map_->scan(prefix, after_prefix(prefix), [&](BytesView key, BytesView value) {
     pairs.emplace_back(key.substr(prefix.size()), value);
     return true;
   }));
@@ -198,7 +191,7 @@ Result<bool> Draft::erase_some() {
   std::vector<Bytes> keys;
   // Each kind goes before those that it names.
   for (const Bytes kind : {"u", "s", "r", "d", "a", "v"}) {
-    TRY_STATUS(map_->scan(kind, end_of_keys(kind), [&](BytesView key, BytesView) {
+    TRY_STATUS(map_->scan(kind, after_prefix(kind), [&](BytesView key, BytesView) {
       if (keys.size() < erased_at_once) keys.emplace_back(key);
       return keys.size() < erased_at_once;
     }));

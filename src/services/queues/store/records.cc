@@ -232,10 +232,7 @@ Result<Bytes> Records::get_existing(BytesView at) const {
 }
 
 Status Records::scan(const Bytes& prefix, BytesView from, const OrderedMap::Visit& visit) const {
-  Bytes end = prefix;
-  while (end.back() == '\xff') end.pop_back();
-  ++end.back();
-  return map_.scan(std::max<BytesView>(prefix, from), end, visit);
+  return map_.scan(std::max<BytesView>(prefix, from), after_prefix(prefix), visit);
 }
 
 Result<Records::Pairs> Records::first_pairs(const Bytes& prefix, BytesView from, size_t most) const {

@@ -79,7 +79,7 @@ class Migration : public testing::Test, public TestFlow {
   std::vector<std::string> outbox(std::string_view name) const {
     std::vector<std::string> values;
     const Bytes prefix = layout::outbox(entry(name).definition.store());
-    EXPECT_TRUE(map.scan(prefix, layout::end_of(prefix), [&](BytesView, BytesView stored) {
+    EXPECT_TRUE(map.scan(prefix, after_prefix(prefix), [&](BytesView, BytesView stored) {
       proto::Outgoing outgoing;
       EXPECT_TRUE(outgoing.ParseFromString(Bytes(stored)));
       for (const proto::Outgoing::Record& record : outgoing.records()) values.push_back(record.value());

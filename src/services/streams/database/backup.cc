@@ -150,7 +150,7 @@ Task<SqlStatus> StreamsBackup::save_flow(const Schema& schema, uint32_t flow, st
     for (const Bytes& prefix : {layout::progress(store), layout::sink(store), layout::data(store)}) {
       proto::KeyRange& range = *open.add_ranges();
       range.set_from(prefix);
-      range.set_to(layout::end_of(prefix));
+      range.set_to(after_prefix(prefix));
     }
   }
   const int saved_ranges = open.ranges_size();

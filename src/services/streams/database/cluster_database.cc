@@ -35,7 +35,7 @@ proto::KeyRange range_of(const Entry& stored, const Input& input, const Value& c
     return key;
   };
   range.set_from(with_bound(input.least));
-  range.set_to(layout::end_of(with_bound(input.greatest)));
+  range.set_to(after_prefix(with_bound(input.greatest)));
   return range;
 }
 

@@ -425,7 +425,7 @@ Task<SqlStatus> ClusterDatabase::write_copies(const Requester& requester, const 
       open.add_stores(store);
       proto::KeyRange& range = *open.add_ranges();
       range.set_from(layout::data(store));
-      range.set_to(layout::end_of(range.from()));
+      range.set_to(after_prefix(range.from()));
     }
     CO_TRY(FlowClient::Opened opened, co_await open_filled(requester, *schema, std::move(entries), open));
     for (int k = 0; k < open.ranges_size(); ++k) {

@@ -16,7 +16,7 @@ constexpr Duration sent_limit = 5s, sent_pause = 5ms;
 /// Parses the first value of the range. False if there is none.
 Task<SqlResult<bool>> read_first(FlowClient::Opened& opened, int place, BytesView prefix,
                                  google::protobuf::MessageLite& message) {
-  RangeReader range(opened.cursor, std::move(*opened.reply.mutable_pages(place)), layout::end_of(prefix));
+  RangeReader range(opened.cursor, std::move(*opened.reply.mutable_pages(place)), after_prefix(prefix));
   while (!range.has_ended()) {
     CO_TRY(const Bytes page, co_await range.next());
     CO_TRY(const auto pairs, read_pair_list(page));
@@ -80,7 +80,7 @@ Task<SqlStatus> SinkCuts::prepare(proto::Request::Open& open) {
     for (const Bytes& prefix : {layout::sink(store), layout::outbox(store)}) {
       proto::KeyRange& range = *open.add_ranges();
       range.set_from(prefix);
-      range.set_to(layout::end_of(prefix));
+      range.set_to(after_prefix(prefix));
     }
   }
   co_return SqlStatus();

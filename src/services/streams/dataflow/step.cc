@@ -34,15 +34,6 @@ std::string failing_row_text(const Row& row, std::span<const Type> types) {
   return std::string(cut_utf8(text, error_text_bytes_max));
 }
 
-/// The least key after all that begin with the prefix.
-Bytes end_of_prefix(BytesView prefix) {
-  const size_t last = prefix.find_last_not_of('\xff');
-  ASSERT(last != BytesView::npos);  // the operator's varint ends with a lower byte
-  Bytes end(prefix.substr(0, last + 1));
-  end.back() = static_cast<char>(static_cast<uint8_t>(end.back()) + 1);
-  return end;
-}
-
 }  // namespace
 
 SqlResult<int64_t> add_weights(int64_t left, int64_t right) {
@@ -161,7 +152,7 @@ SqlStatus OperatorState::scan(BytesView prefix, const Visit& visit, BytesView fr
     return visit(key.substr(prefix.size()), value);
   };
   SqlResult<bool> goes_on = true;
-  const Bytes end = end_of_prefix(prefix);
+  const Bytes end = after_prefix(prefix);
   const OrderedMap& map = map_with(prefix, end);
   TRY_STATUS(map.scan(Bytes(prefix).append(from), end, [&](BytesView key, BytesView value) {
     goes_on = visit_entry(key, value);
@@ -177,7 +168,7 @@ SqlStatus OperatorState::keep_if_few(BytesView first, BytesView last, size_t ent
   std::vector<OrderedMap::Change> entries;
   size_t bytes = 0;
   const auto are_few = [&] { return entries.size() <= entries_max && bytes <= kept_bytes_max; };
-  const Bytes end = end_of_prefix(last);
+  const Bytes end = after_prefix(last);
   TRY_STATUS(map_.scan(first, end, [&](BytesView key, BytesView value) {
     entries.push_back({.key = Bytes(key), .value = Bytes(value)});
     bytes += key.size() + value.size();

@@ -86,7 +86,7 @@ Status HeldOutput::release_page(WallTime now) {
     bytes += place.size() * static_cast<size_t>(sends_copies ? released : 1);
     return bytes < page_bytes;
   };
-  TRY_STATUS(overlay_.scan(prefix_ + progress_.released_to(), layout::end_of(prefix_), take));
+  TRY_STATUS(overlay_.scan(prefix_ + progress_.released_to(), after_prefix(prefix_), take));
   if (page.empty()) return fail(ErrorCode::corrupt, "{} held rows of the view are missing", progress_.held_rows());
 
   SortedWeights rows;

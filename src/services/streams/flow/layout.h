@@ -10,13 +10,6 @@ inline Bytes numbered(Bytes key, uint64_t number) {
   return key;
 }
 
-/// The first key behind all that begin with the prefix, which has a byte other than ff.
-inline Bytes end_of(BytesView prefix) {
-  Bytes end(prefix.substr(0, prefix.find_last_not_of('\xff') + 1));
-  end.back() = static_cast<char>(static_cast<uint8_t>(end.back()) + 1);
-  return end;
-}
-
 /// proto::Head.
 inline Bytes head() { return "h"; }
 /// A pair list that is staged.

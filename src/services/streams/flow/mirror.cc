@@ -34,7 +34,7 @@ Status Mirror::load(FeedRange& range, size_t rows_max) {
     return {};
   }
   size_t bytes = 0;
-  const Bytes end = range.to.empty() ? layout::end_of(prefix_) : prefix_ + range.to;
+  const Bytes end = range.to.empty() ? after_prefix(prefix_) : prefix_ + range.to;
   return state_.overlay.scan(prefix_ + range.from, end, [&](BytesView key, BytesView value) {
     key.remove_prefix(prefix_.size());
     const bool is_full = stored_.size() >= rows_max || bytes >= FeedSource::page_bytes;

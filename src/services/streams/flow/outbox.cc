@@ -196,7 +196,7 @@ Status find_other_row(const Entry& view, const RecordForm& form, const Row& remo
   const size_t row_at = prefix.size();
   for (int column = 0; !sink.has_key_index() && column < sink.key_size(); ++column)
     append_key(removed[static_cast<size_t>(column)], prefix);
-  return overlay.scan(prefix, layout::end_of(prefix), [&](BytesView key, BytesView) {
+  return overlay.scan(prefix, after_prefix(prefix), [&](BytesView key, BytesView) {
     // Equal values may print differently.
     const Result<Row> row = decoded_row(view, key.substr(row_at));
     if (row && form.identity_of(*row, form.key_of(*row)) == identity) record.set_value(form.value_of(*row));
@@ -309,7 +309,7 @@ Status refill_outbox(const Entry& view, WallTime now, proto::Progress& progress,
   progress.clear_resend_from();
   std::vector<Bytes> page;
   size_t bytes = 0;
-  TRY_STATUS(scan_unpacked(overlay, from, layout::end_of(prefix), [&](BytesView key, BytesView) {
+  TRY_STATUS(scan_unpacked(overlay, from, after_prefix(prefix), [&](BytesView key, BytesView) {
     if (bytes < page_bytes)
       bytes += page.emplace_back(key.substr(prefix.size())).size();
     else

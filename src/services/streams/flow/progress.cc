@@ -9,7 +9,7 @@ namespace asterism::streams {
 Result<AllProgress> read_progress(const OrderedMap& map) {
   AllProgress all;
   Status parsed;
-  TRY_STATUS(map.scan(layout::all_progress, layout::end_of(layout::all_progress), [&](BytesView key, BytesView value) {
+  TRY_STATUS(map.scan(layout::all_progress, after_prefix(layout::all_progress), [&](BytesView key, BytesView value) {
     parsed = group_set::parse(value, all[ByteReader(key.substr(layout::all_progress.size())).u64_be()]);
     return parsed.has_value();
   }));

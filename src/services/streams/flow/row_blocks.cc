@@ -62,7 +62,7 @@ struct StoredBlock {
 /// Visits the blocks that end at `row` or behind it, while `visit` returns true.
 Status scan_blocks(const OrderedMap& map, StoreId store, BytesView row, const auto& visit) {
   const Bytes prefix = layout::blocks(store);
-  return map.scan(Bytes(prefix).append(row), layout::end_of(prefix), [&](BytesView key, BytesView value) {
+  return map.scan(Bytes(prefix).append(row), after_prefix(prefix), [&](BytesView key, BytesView value) {
     return visit(StoredBlock{.last_row = Bytes(key.substr(prefix.size())), .value = Bytes(value)});
   });
 }
@@ -70,7 +70,7 @@ Status scan_blocks(const OrderedMap& map, StoreId store, BytesView row, const au
 void include_in_span(proto::KeyRange& span, BytesView least_row, BytesView greatest_row) {
   ASSERT(least_row <= greatest_row);
   if (span.to().empty() || least_row < span.from()) span.set_from(Bytes(least_row.substr(0, span_bound_bytes_max)));
-  if (greatest_row >= span.to()) span.set_to(layout::end_of(greatest_row.substr(0, span_bound_bytes_max)));
+  if (greatest_row >= span.to()) span.set_to(after_prefix(greatest_row.substr(0, span_bound_bytes_max)));
 }
 
 /// Both are in order, and have each row once.
@@ -172,7 +172,7 @@ Result<bool> scan_beside_block(const OrderedMap& map, StoreId store, BytesView f
 
 Result<proto::RowSpans> initial_row_spans(const OrderedMap& map, StoreId store) {
   const auto probe = [&](const Bytes& prefix, proto::KeyRange& span) {
-    return map.scan(prefix, layout::end_of(prefix), [&](BytesView, BytesView) {
+    return map.scan(prefix, after_prefix(prefix), [&](BytesView, BytesView) {
       span.set_to("\xff");  // no row begins with this byte
       return false;
     });
@@ -234,13 +234,13 @@ Status scan_unpacked(const OrderedMap& map, BytesView from, BytesView to, const 
   const auto misses = [&](const proto::KeyRange& span) {
     return to <= prefix + span.from() || prefix + span.to() <= from;
   };
-  const bool spans_apply = spans != nullptr && prefix <= from && to <= layout::end_of(prefix);
+  const bool spans_apply = spans != nullptr && prefix <= from && to <= after_prefix(prefix);
   if (spans_apply && misses(spans->packed())) return map.scan(from, to, visit);
   const InMemoryMap nothing;
   const OrderedMap& singles = spans_apply && misses(spans->single()) ? nothing : map;
 
-  Bytes next = std::max(Bytes(from), layout::end_of(layout::blocks(*store)));
-  while (next < to && next < layout::end_of(prefix) && prefix < to) {
+  Bytes next = std::max(Bytes(from), after_prefix(layout::blocks(*store)));
+  while (next < to && next < after_prefix(prefix) && prefix < to) {
     const BytesView first_row = next.starts_with(prefix) ? BytesView(next).substr(prefix.size()) : BytesView();
     std::vector<StoredBlock> blocks;
     size_t bytes = 0;

@@ -61,7 +61,7 @@ struct CopyingFlow : TestFlow {
   }
   Pairs stored(const Bytes& prefix) const {
     Pairs pairs;
-    EXPECT_TRUE(map.scan(prefix, layout::end_of(prefix), [&](BytesView key, BytesView value) {
+    EXPECT_TRUE(map.scan(prefix, after_prefix(prefix), [&](BytesView key, BytesView value) {
       pairs.emplace_back(key, value);
       return true;
     }));
@@ -96,17 +96,17 @@ void compare_with_single_rows(uint32_t seed) {
     single.settle();
     for (int scan = 0; scan < 10; ++scan) {
       const Bytes from = packed.key_of(random() % 4000);
-      const Bytes to = scan % 2 == 0 ? layout::end_of(from) : packed.key_of(random() % 4000);
+      const Bytes to = scan % 2 == 0 ? after_prefix(from) : packed.key_of(random() % 4000);
       const size_t count = 1 + random() % 200;
       ASSERT_EQ(packed.unpacked(from, to, count), single.unpacked(from, to, count)) << round;
     }
   }
   const Bytes data = layout::data(packed.store());
   const Pairs all = single.stored(data);
-  ASSERT_EQ(packed.unpacked(data, layout::end_of(data)), all);
+  ASSERT_EQ(packed.unpacked(data, after_prefix(data)), all);
   // A cursor goes on at any key.
   for (size_t place = 0; place < all.size(); place += 1 + random() % 20)
-    ASSERT_EQ(packed.unpacked(all[place].first, layout::end_of(data), 1), Pairs{all[place]});
+    ASSERT_EQ(packed.unpacked(all[place].first, after_prefix(data), 1), Pairs{all[place]});
   EXPECT_EQ(packed.progress("copy").rows(), single.progress("copy").rows());
   EXPECT_FALSE(packed.stored(layout::blocks(packed.store())).empty());
   EXPECT_TRUE(single.stored(layout::blocks(single.store())).empty());
@@ -129,7 +129,7 @@ TEST(RowBlocks, ALookupInAnOrderedViewTakesOneSeek) {
   EXPECT_EQ(flow.stored(layout::rows(flow.store())).size(), 4U);
   for (size_t number = 0; number <= count; ++number) {
     const Bytes key = flow.key_of(number);
-    ASSERT_EQ(flow.unpacked(key, layout::end_of(key)).size(), number < count ? 1U : 0U) << number;
+    ASSERT_EQ(flow.unpacked(key, after_prefix(key)).size(), number < count ? 1U : 0U) << number;
     ASSERT_EQ(flow.counter.seeks, 1U) << number;
   }
 }
@@ -222,7 +222,7 @@ TEST(RowBlocks, ThatAreMalformedAreErrors) {
   const Bytes rows = layout::rows(flow.store());
   for (size_t size = 0; size < value.size(); ++size) {
     ASSERT_TRUE(flow.map.write(key, value.substr(0, size)));
-    ASSERT_FALSE(scan_unpacked(flow.map, rows, layout::end_of(rows), [](BytesView, BytesView) { return true; }));
+    ASSERT_FALSE(scan_unpacked(flow.map, rows, after_prefix(rows), [](BytesView, BytesView) { return true; }));
   }
   for (size_t number = 0; number < 20; ++number) flow.add(number);
   flow.settle();

@@ -36,7 +36,7 @@ SqlStatus clear_page(const StepOrder& order, StepState& state, StepState::Stored
   };
   state.blame(view);
   for (const Bytes& prefix : cleared_prefixes(view.store()))
-    if (const Bytes end = layout::end_of(prefix); from < end && !view.progress.has_clearing_from())
+    if (const Bytes end = after_prefix(prefix); from < end && !view.progress.has_clearing_from())
       TRY_STATUS(state.overlay.scan(std::max(from, prefix), end, take));
 
   const Bytes rows = layout::rows(view.store());

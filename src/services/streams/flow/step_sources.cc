@@ -146,7 +146,7 @@ class SourceStep {
       return row.has_value();
     };
     state_.blame(*reader.view);
-    TRY_STATUS(scan_unpacked(state_.overlay, prefix + reader.progress().scanned_to(), layout::end_of(prefix), take));
+    TRY_STATUS(scan_unpacked(state_.overlay, prefix + reader.progress().scanned_to(), after_prefix(prefix), take));
     TRY_STATUS(decoded);
     reader.progress().set_is_read(!next);
     reader.progress().set_scanned_to(next.value_or(""));
@@ -331,7 +331,7 @@ class SourceStep {
         bytes += key.size() + (key.starts_with(blocks) ? value.size() : 0);
         return !is_full();
       };
-      TRY_STATUS(state_.overlay.scan(std::max(data, progress.cleared_to()), layout::end_of(data), remove));
+      TRY_STATUS(state_.overlay.scan(std::max(data, progress.cleared_to()), after_prefix(data), remove));
       proto::Progress left;
       if (is_full()) left.set_cleared_to(removals.back().key);
       removals.push_back({.key = layout::sink(store), .value = std::nullopt});

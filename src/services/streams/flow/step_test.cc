@@ -182,7 +182,7 @@ TEST_F(Step, FailsOnlyTheViewWhoseStateIsBrokenAndTakesTheWrite) {
   write("t", {added(1, 1), added(2, 2)});
   const Bytes state = layout::state(entry("broken").definition.store());
   std::vector<OrderedMap::Change> removals;
-  ASSERT_TRUE(map.scan(state, layout::end_of(state), [&](BytesView key, BytesView) {
+  ASSERT_TRUE(map.scan(state, after_prefix(state), [&](BytesView key, BytesView) {
     removals.push_back({.key = Bytes(key), .value = std::nullopt});
     return true;
   }));

@@ -45,7 +45,7 @@ std::string random_record(std::mt19937& random, int64_t second) {
 /// Of its errors or its late rows.
 std::vector<std::pair<Bytes, Bytes>> entries_below(const TestFlow& flow, const Bytes& prefix) {
   std::vector<std::pair<Bytes, Bytes>> entries;
-  EXPECT_TRUE(flow.map.scan(prefix, layout::end_of(prefix), [&](BytesView key, BytesView value) {
+  EXPECT_TRUE(flow.map.scan(prefix, after_prefix(prefix), [&](BytesView key, BytesView value) {
     entries.emplace_back(key, value);
     return true;
   }));

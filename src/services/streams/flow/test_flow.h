@@ -138,7 +138,7 @@ class TestFlow : public TestSchema {
   std::string rows(std::string_view name) const {
     const Bytes prefix = layout::rows(entry(name).definition.store());
     std::string text;
-    EXPECT_TRUE(scan_unpacked(map, prefix, layout::end_of(prefix), [&](BytesView key, BytesView value) {
+    EXPECT_TRUE(scan_unpacked(map, prefix, after_prefix(prefix), [&](BytesView key, BytesView value) {
       const Change stored = *read_stored_row(key.substr(prefix.size()), value);
       for (size_t i = 0; i < stored.row.size(); ++i) {
         text += i > 0 ? "," : text.empty() ? "" : "; ";

@@ -43,7 +43,7 @@ class TimedFlow : public TestFlow {
   size_t state_entries(std::string_view view) const {
     const Bytes prefix = layout::state(entry(view).definition.store());
     size_t count = 0;
-    EXPECT_TRUE(map.scan(prefix, layout::end_of(prefix), [&](BytesView, BytesView) { return ++count > 0; }));
+    EXPECT_TRUE(map.scan(prefix, after_prefix(prefix), [&](BytesView, BytesView) { return ++count > 0; }));
     return count;
   }
 
@@ -51,7 +51,7 @@ class TimedFlow : public TestFlow {
   std::set<std::string> late(std::string_view view) const {
     const Bytes prefix = layout::late(entry(view).definition.store());
     std::set<std::string> records;
-    EXPECT_TRUE(map.scan(prefix, layout::end_of(prefix), [&](BytesView key, BytesView value) {
+    EXPECT_TRUE(map.scan(prefix, after_prefix(prefix), [&](BytesView key, BytesView value) {
       const Row row = read_stored_row(key.substr(prefix.size()), value)->row;
       records.insert(fmt::format("{}{}:{}", get<std::string>(row[0]), get<int64_t>(row[1]), get<int64_t>(row[2])));
       return true;

@@ -12,7 +12,7 @@ Task<Result<StoredKeys>> stored_keys(Flows& flows, uint32_t flow, Bytes prefix, 
   if (flows.replica(flow) == nullptr) co_return fail(ErrorCode::not_leader, "the flow is led elsewhere");
   proto::KeyRange range;
   range.set_from(prefix + from);
-  range.set_to(to.empty() ? layout::end_of(prefix) : prefix + to);
+  range.set_to(to.empty() ? after_prefix(prefix) : prefix + to);
   CO_TRY(const proto::Reply::Page page, co_await read_page(flows, flows.snapshot(flow), range));
   CO_TRY(const auto pairs, read_pair_list(page.pairs()));
   StoredKeys found;

@@ -238,7 +238,7 @@ Task<Result<proto::Reply>> FlowLeaders::report(uint32_t flow, const proto::Reque
   CO_TRY(proto::Reply reply, report_stores(flow, wanted.stores()));
   for (int i = 0; i < reply.stores_size() && wanted.measures(); ++i) {
     const Bytes data = layout::data(wanted.stores(i));
-    reply.mutable_stores(i)->set_disk_bytes(flows_.disk_bytes(flow, data, layout::end_of(data)));
+    reply.mutable_stores(i)->set_disk_bytes(flows_.disk_bytes(flow, data, after_prefix(data)));
     const Entry& entry = *flows_.catalog.schema()->by_store.at(wanted.stores(i));
     if (!entry.is_table() && runners_.contains(flow))
       reply.mutable_stores(i)->set_warning(runners_.at(flow).warning(entry));

@@ -9,16 +9,10 @@ constexpr Duration catalog_restore_limit = 20s;
 /// No restored file has it, so nodes hash each file before they trust it.
 constexpr uint64_t foreign_stamp = UINT64_MAX;
 
-/// The first key behind those with the prefix.
-Bytes end_of_prefix(Bytes prefix) {
-  ++prefix.back();
-  return prefix;
-}
-
 /// The keys with the prefix, without it, and their values.
 Result<ServiceGroup::Pairs> pairs_with(const FrozenMap& map, const Bytes& prefix) {
   ServiceGroup::Pairs pairs;
-  TRY_STATUS(map.scan(prefix, end_of_prefix(prefix), [&](BytesView key, BytesView value) {
+  TRY_STATUS(map.scan(prefix, after_prefix(prefix), [&](BytesView key, BytesView value) {
     pairs.emplace_back(key.substr(prefix.size()), value);
     return true;
   }));
@@ -70,7 +64,7 @@ Task<Status> CatalogBackup::save(std::string, BackupWriter& out) {
   for (const auto& [name, member] : members) {
     CO_TRY_STATUS(co_await out.add(saved_member + name, member));
     const Bytes clients = catalog_key::clients(name, "");
-    CO_TRY_STATUS(co_await save_pairs(*map, clients, end_of_prefix(clients), out));
+    CO_TRY_STATUS(co_await save_pairs(*map, clients, after_prefix(clients), out));
   }
   CO_TRY(const ServiceGroup::Pairs allowed, pairs_with(*map, catalog_key::allowed("")));
   for (const auto& [swarm, nothing] : allowed) CO_TRY_STATUS(co_await out.add(saved_allowed + to_hex(swarm), swarm));

@@ -127,7 +127,7 @@ tables::ReadCommand ConditionalRun::read_command() const {
   for (const WriteBuilder& builder : builders_)
     for (const WriteBuilder::Read& read : builder.reads())
       if (read.clustering) rows.insert(*read.clustering);
-  for (const Bytes& row : rows) command.slices.push_back({row, tables::after_prefix(row)});
+  for (const Bytes& row : rows) command.slices.push_back({row, after_prefix(row)});
   command.whole_keys = !rows.empty();
   if (rows.empty()) {
     // The answer tells a partition whose static columns are null from one that does not exist.

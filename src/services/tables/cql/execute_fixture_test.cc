@@ -79,7 +79,7 @@ ReadResult MemoryTables::collect(const ReadCommand& command) const {
   Bytes to = command.to;
   if (command.single) {
     from = tables::partition_prefix(command.table, command.token, command.partition_key);
-    to = tables::after_prefix(from);
+    to = after_prefix(from);
   }
   for (auto it = values_.lower_bound(from); it != values_.end() && (to.empty() || it->first < to); ++it) {
     wanted.emplace_back(it->first, it->second);

@@ -46,7 +46,7 @@ class WriteRun {
       command.now_s = context.now_s;
       command.whole_keys = true;
       if (read.clustering) {
-        command.slices.push_back({*read.clustering, tables::after_prefix(*read.clustering)});
+        command.slices.push_back({*read.clustering, after_prefix(*read.clustering)});
       }
       auto page = co_await executor_.tables_.read(plan.table, command, read_consistency(), options_.deadline);
       if (!page) co_return std::unexpected(to_error(page.error(), std::nullopt));

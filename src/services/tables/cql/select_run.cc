@@ -142,7 +142,7 @@ Answer<void> SelectRun::prepare_reads() {
     if (command.whole_keys) {
       ClusteringKeys rows;
       TRY_STATUS(clustering_keys(where, bindings_, rows));
-      for (const Bytes& row : rows) command.slices.push_back({row, tables::after_prefix(row)});
+      for (const Bytes& row : rows) command.slices.push_back({row, after_prefix(row)});
     } else {
       TRY(command.slices, clustering_slices(where, bindings_));
     }
@@ -306,7 +306,7 @@ Task<Answer<void>> SelectRun::read_all() {
 /// Nothing more is wanted of the partition: a page that ended inside it is not continued there.
 void SelectRun::leave_partition() {
   const Bytes prefix = tables::partition_prefix(plan_.table->number, partition_->token, partition_->bytes);
-  if (next_.starts_with(prefix)) next_ = tables::after_prefix(prefix);
+  if (next_.starts_with(prefix)) next_ = after_prefix(prefix);
 }
 
 Answer<SelectRun::Flow> SelectRun::consume(const ReadPage& page) {

@@ -24,7 +24,7 @@ Result<RangeEstimate> estimate_range(const tables::Replica& replica, uint32_t ta
   uint64_t partitions = 0, read_bytes = 0, skipped_bytes = 0;
   for (keys.seek_first(); keys.valid() && partitions < sampled_partitions_max && read_bytes < sampled_bytes_max;) {
     TRY(const tables::KeyParts first, tables::split_key(keys.key()));
-    const Bytes end = tables::after_prefix(first.prefix);
+    const Bytes end = after_prefix(first.prefix);
     ++partitions;
     for (size_t read = 0; keys.valid() && keys.key() < end; keys.next()) {
       if (++read > sampled_keys_max || read_bytes >= sampled_bytes_max) {
@@ -64,7 +64,7 @@ bool asks_for(const tables::ReadCommand& command, const tables::Table& table) {
   encode_ordered(tables::TypeKind::text, table.name, false, name);
   return command.partition_key == table.keyspace &&
          std::ranges::any_of(command.slices, [&](const tables::Slice& slice) {
-           return slice.from < tables::after_prefix(name) && (slice.to.empty() || name < slice.to);
+           return slice.from < after_prefix(name) && (slice.to.empty() || name < slice.to);
          });
 }
 

@@ -75,18 +75,6 @@ Result<std::vector<BytesView>> split_partition_key(BytesView key, size_t columns
   return values;
 }
 
-Bytes after_prefix(BytesView prefix) {
-  Bytes next(prefix);
-  while (!next.empty()) {
-    if (static_cast<uint8_t>(next.back()) != 0xff) {
-      ++next.back();
-      return next;
-    }
-    next.pop_back();
-  }
-  return next;
-}
-
 DeletionTime PartitionHead::deletion_of(std::optional<BytesView> clustering) const {
   if (!clustering) return deletion;
   auto after =

@@ -41,9 +41,6 @@ struct KeyParts {
 /// Views point into `key`. Errors: corrupt.
 Result<KeyParts> split_key(BytesView key);
 
-/// The smallest byte string greater than every string that starts with `prefix`; empty where there is none.
-Bytes after_prefix(BytesView prefix);
-
 /// Deletes the rows whose encoded clustering key k has from <= k < to; an empty `to` has no end.
 struct RangeDeletion {
   Bytes from, to;

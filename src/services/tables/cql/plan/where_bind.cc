@@ -137,7 +137,7 @@ Answer<void> partition_keys(const WherePlan& where, const Bindings& bindings, Pa
 
 namespace {
 
-Slice slice_of_prefix(const Bytes& prefix) { return {prefix, tables::after_prefix(prefix)}; }
+Slice slice_of_prefix(const Bytes& prefix) { return {prefix, after_prefix(prefix)}; }
 
 void append_encoded(const Column& column, BytesView value, Bytes& out) {
   encode_ordered(column.type, value, column.descending, out);
@@ -152,7 +152,7 @@ std::vector<Slice> bound_slices(const Restriction& condition, const std::vector<
     Bytes at = prefix;
     append_encoded(column, values[i], at);
     const bool above = condition.is_lower() != column.descending;
-    Slice slice = above ? Slice{tables::after_prefix(at), tables::after_prefix(prefix)} : Slice{prefix, at};
+    Slice slice = above ? Slice{after_prefix(at), after_prefix(prefix)} : Slice{prefix, at};
     // An empty `from` that comes from after_prefix means past everything; no encoding is made of 0xff alone.
     if (slice.from != slice.to) slices.push_back(std::move(slice));
     prefix = std::move(at);

@@ -43,7 +43,7 @@ IndexLookup lookup_of(const Table& table, const BoundFilter& filter) {
   const tables::TermMaker maker(table, *restriction.index);
   const BytesView value = filter.alternatives.at(0).at(place_of_indexed(*restriction.index, restriction));
   const Bytes term = maker.term_of(value, filter.key.value_or(BytesView()));
-  IndexLookup lookup{.index = maker.id(), .from = term, .to = tables::after_prefix(term)};
+  IndexLookup lookup{.index = maker.id(), .from = term, .to = after_prefix(term)};
   if (!restriction.is_slice()) return lookup;
   // A term that was cut also stands for values on either side of the bound.
   const bool exact = term.size() < tables::max_term_bytes;
