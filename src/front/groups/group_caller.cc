@@ -45,7 +45,7 @@ Task<Result<Reply>> Caller::call(Request request, Instant deadline) {
                         .is_held = request.kind_case() == Request::kChangesAfter};
   CO_TRY(const Bytes answer, co_await call_leader(encoded, deadline));
   Reply reply;
-  CO_TRY_STATUS(parse(answer, reply));
+  CO_TRY_STATUS(parse_into(answer, reply));
   co_return reply;
 }
 

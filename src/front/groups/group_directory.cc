@@ -78,7 +78,7 @@ Task<Status> DirectorySection::create(uint32_t number, Instant deadline) {
 Result<Bytes> DirectorySection::apply(uint64_t index, BytesView command) {
   TRY_STATUS(group_replay::check_section(member_.cluster, options_.name));
   Create create;
-  TRY_STATUS(parse(command, create));
+  TRY_STATUS(parse_into(command, create));
   TRY_STATUS(check_layout(create.layout()));
   if (create.count() != 0) {
     note_count(create.count());
@@ -127,7 +127,7 @@ Bytes DirectorySection::snapshot() const {
 
 Status DirectorySection::restore(BytesView snapshot) {
   Directory directory;
-  TRY_STATUS(parse(snapshot, directory));
+  TRY_STATUS(parse_into(snapshot, directory));
   stored_layout_ = directory.layout();
   note_count(directory.count());
   ids_.clear();

@@ -72,7 +72,7 @@ Task<Result<Bytes>> Server::serve(RpcRequest call) {
     co_return co_await serve_entry(*entry, std::move(call.payload), call.deadline);
   if (call.payload.size() > large_message_bytes) co_await long_turn();
   Request request;
-  CO_TRY_STATUS(parse(std::exchange(call.payload, {}), request));
+  CO_TRY_STATUS(parse_into(std::exchange(call.payload, {}), request));
   switch (request.kind_case()) {
     case Request::kEntry:
       co_return co_await serve_entry({.group = request.group()}, std::move(*request.mutable_entry()), call.deadline);

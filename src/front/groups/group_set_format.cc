@@ -25,15 +25,10 @@ uint64_t number_in(BytesView key) {
   return load_big_endian<uint64_t>(key.data() + key_prefix_bytes);
 }
 
-Status parse(BytesView bytes, google::protobuf::MessageLite& message) {
-  if (message.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) return {};
-  return fail(ErrorCode::corrupt, "a malformed {}", message.GetTypeName());
-}
-
 Result<bool> read_record(const OrderedMap& map, BytesView key, google::protobuf::MessageLite& record) {
   TRY(const auto stored, map.get(key));
   if (!stored) return false;
-  TRY_STATUS(parse(*stored, record));
+  TRY_STATUS(parse_into(*stored, record));
   return true;
 }
 
@@ -79,7 +74,7 @@ Result<EntryView> EntryView::in(BytesView bytes) {
     if (field.number() != Entry::kBatchFieldNumber) continue;
     TRY(entry.batch, batch_in(field.bytes()));
   }
-  if (!entry.batch || field.failed()) TRY_STATUS(parse(bytes, entry.other));
+  if (!entry.batch || field.failed()) TRY_STATUS(parse_into(bytes, entry.other));
   return entry;
 }
 

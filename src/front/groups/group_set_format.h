@@ -1,6 +1,7 @@
 // The keys that a GroupSet keeps in a group's map, and how its messages are read and written. Internal to GroupSet.
 #pragma once
 
+#include "engine/base/parse_proto.h"
 #include "engine/base/proto_fields.h"
 #include "engine/storage/ordered_map.h"
 #include "front/groups/group_set.pb.h"
@@ -32,8 +33,6 @@ Bytes end_key(KeyKind kind);
 /// The first number in a key that has one.
 uint64_t number_in(BytesView key);
 
-/// Errors: corrupt.
-Status parse(BytesView bytes, google::protobuf::MessageLite& message);
 /// False where the key is absent: `record` is then unchanged. Errors: corrupt, io.
 Result<bool> read_record(const OrderedMap& map, BytesView key, google::protobuf::MessageLite& record);
 /// 0 where the key is absent. Errors: corrupt, io.

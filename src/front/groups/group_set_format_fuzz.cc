@@ -11,7 +11,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     Bytes written;
     for (const Result<Bytes>& outcome : outcomes->values) append_outcome(written, outcome);
     Reply reply;
-    ASSERT(parse(written, reply) && reply.SerializeAsString() == written);
+    ASSERT(parse_into(written, reply) && reply.SerializeAsString() == written);
     ASSERT(std::cmp_equal(reply.outcomes_size(), outcomes->values.size()));
   }
   const Result<EntryView> entry = EntryView::in(bytes);
@@ -20,8 +20,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const Bytes written = encode_request(group, *entry->batch);
   Request request;
   Entry generated;
-  ASSERT(parse(written, request) && request.SerializeAsString() == written && request.group() == group);
-  ASSERT(parse(request.entry(), generated) && generated.SerializeAsString() == request.entry());
+  ASSERT(parse_into(written, request) && request.SerializeAsString() == written && request.group() == group);
+  ASSERT(parse_into(request.entry(), generated) && generated.SerializeAsString() == request.entry());
   ASSERT(std::ranges::equal(generated.batch().commands(), entry->batch->commands));
   ASSERT(generated.batch().session() == entry->batch->id.session &&
          generated.batch().since() == entry->batch->id.since);

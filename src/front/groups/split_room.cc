@@ -79,7 +79,7 @@ Task<Result<std::string>> SplitRoom::find_lack(uint64_t needed_bytes) {
     const Instant deadline = member_.ports.executor.now() + room_answer_limit;
     CO_TRY(const Bytes answer, co_await member_.rpc.call(node, method_, request.SerializeAsString(), deadline));
     Reply reply;
-    CO_TRY_STATUS(parse(answer, reply));
+    CO_TRY_STATUS(parse_into(answer, reply));
     if (reply.room_bytes() > needed_bytes) continue;
     co_return fmt::format("it needs {} MiB on the disk of {}, which can spare {} MiB: make room there",
                           (needed_bytes >> 20) + 1, member_.cluster.name_of(node), reply.room_bytes() >> 20);

@@ -10,7 +10,7 @@ Status StoredOutbox::load() {
   Status parsed;
   TRY_STATUS(map_.scan(make_key(KeyKind::lane), end_key(KeyKind::lane), [&](BytesView key, BytesView value) {
     Lane lane;
-    parsed = parse(value, lane);
+    parsed = parse_into(value, lane);
     if (lane.delivered() < lane.added()) targets_.insert(static_cast<uint32_t>(number_in(key)));
     return parsed.has_value();
   }));

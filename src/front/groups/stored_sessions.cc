@@ -46,7 +46,7 @@ Status StoredSessions::make_room() {
   Status parsed;
   TRY_STATUS(map_.scan(make_key(KeyKind::session), end_key(KeyKind::session), [&](BytesView key, BytesView value) {
     Session session;
-    parsed = parse(value, session);
+    parsed = parse_into(value, session);
     ++count;
     if (session.used() < oldest_used) {
       oldest = number_in(key);

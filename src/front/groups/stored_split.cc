@@ -175,7 +175,7 @@ Result<bool> StoredSplit::receive(BytesView command) {
   // A parent that has lost its data splits again.
   if (!is_incomplete()) return false;
   Copy copy;
-  TRY_STATUS(parse(command.substr(1), copy));
+  TRY_STATUS(parse_into(command.substr(1), copy));
   std::vector<Change> changes;
   if (!copy.to().empty())
     TRY_STATUS(map_.scan(copy.from(), copy.to(), [&](BytesView key, BytesView) {

@@ -88,11 +88,6 @@ bool owns(const proto::Head& head, BytesView object) {
   return head.modulus() == 0 || xxh3(object) % head.modulus() == head.remainder();
 }
 
-Status parse_into(BytesView bytes, google::protobuf::MessageLite& message) {
-  if (message.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) return {};
-  return fail(ErrorCode::corrupt, "a malformed {}", message.GetTypeName());
-}
-
 Table::Table(OrderedMap& map, Defects defects, std::function<void()> on_earlier_timer)
     : map_(map), defects_(std::move(defects)), on_earlier_timer_(std::move(on_earlier_timer)) {}
 

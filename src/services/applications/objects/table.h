@@ -2,6 +2,7 @@
 #pragma once
 
 #include "engine/base/defects.h"
+#include "engine/base/parse_proto.h"
 #include "engine/base/time.h"
 #include "engine/storage/ordered_map.h"
 #include "services/applications/objects/objects.pb.h"
@@ -78,9 +79,6 @@ class Table {
 
 /// Whether the object belongs to the group with this head, if it has ever belonged to it or to its parent.
 bool owns(const proto::Head& head, BytesView object);
-
-/// Errors: corrupt.
-Status parse_into(BytesView bytes, google::protobuf::MessageLite& message);
 
 template <class Message>
 Result<Message> parsed(BytesView bytes) {

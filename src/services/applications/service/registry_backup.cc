@@ -143,7 +143,7 @@ Task<Status> RegistryBackup::put_content(const Record& record, ServiceGroup::Pai
   std::vector<objects::proto::Object> its_objects;
   for (auto& [key, value] : pairs) {
     if (key == object_key && record.objects_id != 0) {
-      CO_TRY_STATUS(objects::parse_into(value, its_objects.emplace_back()));
+      CO_TRY_STATUS(parse_into(value, its_objects.emplace_back()));
     } else if (is_in(registry_key::releases(record.name), key) || is_in(registry_key::states(record.name), key)) {
       own.emplace_back(std::move(key), std::move(value));
     } else {

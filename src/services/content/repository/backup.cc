@@ -55,7 +55,7 @@ Task<Status> check_saved_key(Store& store, proto::Key key) {
 
 Task<Status> restore_key(Store& store, Bytes head, bool replaces) {
   proto::Command command;
-  CO_TRY_STATUS(parse_record(head, *command.mutable_set_key()->mutable_key()));
+  CO_TRY_STATUS(parse_into(head, *command.mutable_set_key()->mutable_key()));
   if (!replaces) CO_TRY_STATUS(co_await check_saved_key(store, command.set_key().key()));
   command.mutable_set_key()->set_replaces(true);
   CO_TRY_STATUS(co_await store.propose(std::move(command)));
@@ -76,7 +76,7 @@ Task<Status> restore_name(Store& store, BackupRecord head, BackupReader& in) {
   proto::Naming& naming = *command.mutable_write()->mutable_update()->mutable_naming();
   if (!from_hex(head.item.substr(saved_name.size()), *naming.mutable_id()))
     co_return fail(ErrorCode::corrupt, "the backup has a malformed item {}", head.item);
-  CO_TRY_STATUS(parse_record(head.value, *naming.mutable_name()));
+  CO_TRY_STATUS(parse_into(head.value, *naming.mutable_name()));
   CO_TRY(const IpnsRecord saved, decode_record(naming.name().record()));
   proto::Name present;
   CO_TRY_STATUS(co_await store.read(key_of(KeyKind::name, naming.id()), present));
@@ -95,7 +95,7 @@ Task<Status> restore_name(Store& store, BackupRecord head, BackupReader& in) {
 
 Task<Status> restore_pin(Repository& repository, Bytes head, BackupReader& in) {
   proto::Update update;
-  CO_TRY_STATUS(parse_record(head, *update.add_pins()));
+  CO_TRY_STATUS(parse_into(head, *update.add_pins()));
   RequestBlocks blocks(repository, Reach::cluster);
   while (true) {
     CO_TRY(const std::optional<Bytes> record, co_await in.next_content());
@@ -133,7 +133,7 @@ Task<Status> ContentBackup::save(std::string, BackupWriter& out) {
           co_await out.add(std::string(prefix) + (kind == KeyKind::signing_key ? after : to_hex(after)), pair->second));
       if (kind != KeyKind::pin) continue;
       proto::Pin pin;
-      CO_TRY_STATUS(parse_record(pair->second, pin));
+      CO_TRY_STATUS(parse_into(pair->second, pin));
       CO_TRY_STATUS(co_await save_blocks(repository_.store, std::move(pin), saved, out));
     }
   }
@@ -146,7 +146,7 @@ Task<Status> ContentBackup::check(RestoreOrder, BackupReader& heads) {
     if (!head) co_return Status();
     if (!head->item.starts_with(saved_key)) continue;
     proto::Key key;
-    CO_TRY_STATUS(parse_record(head->value, key));
+    CO_TRY_STATUS(parse_into(head->value, key));
     CO_TRY_STATUS(co_await check_saved_key(repository_.store, std::move(key)));
   }
 }

@@ -148,7 +148,7 @@ Task<ClusterPeers::Answers> ClusterPeers::call_nodes(RpcMethod method, Bytes pay
   const auto call = [&](NodeId node) -> Task<void> {
     const auto answer = co_await context_.member.rpc.call(node, method, payload, context_.executor.now() + call_limit);
     proto::Peers list;
-    if (answer && parse_record(*answer, list)) answers[node] = std::move(list);
+    if (answer && parse_into(*answer, list)) answers[node] = std::move(list);
   };
   TaskGroup calls(context_.executor);
   for (const auto& [id, node] : context_.member.cluster.nodes())

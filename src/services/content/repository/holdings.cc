@@ -6,7 +6,7 @@ namespace {
 
 Result<Pin> pin_of(BytesView record) {
   proto::Pin stored;
-  TRY_STATUS(parse_record(record, stored));
+  TRY_STATUS(parse_into(record, stored));
   TRY(Cid cid, Cid::decode(stored.cid()));
   Pin pin{
       .cid = std::move(cid), .is_direct = stored.is_direct(), .name = stored.name(), .pinned = {stored.pinned_us()}};
@@ -46,7 +46,7 @@ Task<Result<std::vector<Multihash>>> list_blocks(Store& store, std::optional<Mul
     if (pairs.empty()) break;
     for (const auto& [hash, record] : pairs) {
       proto::Block block;
-      CO_TRY_STATUS(parse_record(record, block));
+      CO_TRY_STATUS(parse_into(record, block));
       ByteReader in(hash);
       if (block.is_stored()) hashes.push_back(Multihash::read(in));
     }

@@ -64,7 +64,7 @@ Task<Result<std::vector<SigningKey>>> list_keys(Store& store) {
     CO_TRY(const Pairs pairs, co_await store.list(KeyKind::signing_key, from, page_items_max));
     for (const auto& [name, record] : pairs) {
       proto::Key key;
-      CO_TRY_STATUS(parse_record(record, key));
+      CO_TRY_STATUS(parse_into(record, key));
       CO_TRY(SigningKey described, describe_key(key));
       keys.insert(name == self_key ? keys.begin() : keys.end(), std::move(described));
     }

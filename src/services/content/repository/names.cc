@@ -186,7 +186,7 @@ Task<Status> touch_named(Store& store) {
     proto::Command command;
     for (const auto& [id, value] : names) {
       proto::Name name;
-      CO_TRY_STATUS(parse_record(value, name));
+      CO_TRY_STATUS(parse_into(value, name));
       const Result<IpnsRecord> record = decode_record(name.record());
       const bool is_valid = record && record->valid_until > store.context().clock.wall_now();
       if (is_valid || own.contains(id)) touch_target(name, *command.mutable_write());

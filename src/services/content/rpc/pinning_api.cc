@@ -168,7 +168,7 @@ Task<Result<HttpResponse>> PinningApi::list(const HttpRequest& request, Caller c
     CO_TRY(const Pairs page, co_await repository_.store.list(KeyKind::request, from, scanned_requests_at_once));
     for (const auto& [id, record] : page) {
       proto::PinRequest each;
-      CO_TRY_STATUS(parse_record(record, each));
+      CO_TRY_STATUS(parse_into(record, each));
       if (!may_see(caller, each) || !filter.matches(each)) continue;
       ++count;
       latest.push_front(std::move(each));

@@ -207,7 +207,7 @@ Result<size_t> BlockIndex::tell_parents(const Cid& child, size_t max) {
   TRY(const Pairs parents, first_pairs(map_, prefix, max));
   for (const auto& [node, value] : parents) {
     proto::Link link;
-    TRY_STATUS(parse_record(value, link));
+    TRY_STATUS(parse_into(value, link));
     TRY(const Cid parent, Cid::decode(node));
     TRY_STATUS(complete_child(parent, *reading, link.count()));
     TRY_STATUS(map_.write(prefix + node, std::nullopt));

@@ -15,14 +15,9 @@ Cid node_of(const Cid& cid) {
   return {.version = 1, .codec = is_leaf ? codec::raw : cid.codec, .hash = cid.hash};
 }
 
-Status parse_record(BytesView bytes, google::protobuf::MessageLite& record) {
-  if (record.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) return {};
-  return fail(ErrorCode::corrupt, "a malformed {}", record.GetTypeName());
-}
-
 Result<bool> read_record(const OrderedMap& map, BytesView key, google::protobuf::MessageLite& record) {
   TRY(const std::optional<Bytes> stored, map.get(key));
-  if (stored) TRY_STATUS(parse_record(*stored, record));
+  if (stored) TRY_STATUS(parse_into(*stored, record));
   return stored.has_value();
 }
 

@@ -1,6 +1,7 @@
 // The keys of the group's map, and reading and writing its records. This is a stored format.
 #pragma once
 
+#include "engine/base/parse_proto.h"
 #include "engine/storage/ordered_map.h"
 #include "services/content/ipld/cid.h"
 #include "services/content/store/index.pb.h"
@@ -34,8 +35,6 @@ Bytes key_of(KeyKind kind, uint64_t number, BytesView rest = {});
 /// The CID of version 1; with the codec raw for all codecs that have no links.
 Cid node_of(const Cid& cid);
 
-/// Errors: corrupt.
-Status parse_record(BytesView bytes, google::protobuf::MessageLite& record);
 /// False if the key is absent. Errors: corrupt, io.
 Result<bool> read_record(const OrderedMap& map, BytesView key, google::protobuf::MessageLite& record);
 

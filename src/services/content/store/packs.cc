@@ -26,7 +26,7 @@ Task<Result<std::vector<PackedBlock>>> scan_packed(Store& store, std::optional<B
   std::vector<PackedBlock> packed;
   for (const auto& [hash, record] : records) {
     proto::Block block;
-    CO_TRY_STATUS(parse_record(record, block));
+    CO_TRY_STATUS(parse_into(record, block));
     if (block.has_place()) packed.push_back({.hash = hash, .place = block.place(), .bytes = block.bytes()});
   }
   co_return packed;

@@ -231,7 +231,7 @@ Result<ContentState::Sessions> ContentState::survey_sessions() const {
   Sessions sessions;
   for (const auto& [id, value] : stored) {
     proto::Session session;
-    TRY_STATUS(parse_record(value, session));
+    TRY_STATUS(parse_into(value, session));
     // A session of a clock that was far ahead must not stay until that time.
     if (std::abs(now_us_ - session.renewed_us()) > session_lease / 1us) {
       sessions.expired.push_back(key_of(KeyKind::session, id));

@@ -16,7 +16,7 @@ class ContentMachine final : public group::StoredMachine {
  protected:
   Result<Bytes> take(const group::Entry&, BytesView bytes) override {
     proto::Command command;
-    TRY_STATUS(parse_record(bytes, command));
+    TRY_STATUS(parse_into(bytes, command));
     TRY(const proto::Outcome outcome, state().take(command));
     return outcome.SerializeAsString();
   }
@@ -30,7 +30,7 @@ Task<Result<Bytes>> answer_with(Member& member, const ServiceGroup& group, Bytes
   co_await member.local_groups.between_entries(group.id());
   if (group.machine<ContentMachine>() != machine) co_return fail(ErrorCode::not_leader, "its replica has ended");
   proto::Question question;
-  CO_TRY_STATUS(parse_record(bytes, question));
+  CO_TRY_STATUS(parse_into(bytes, question));
   CO_TRY(const proto::Answer answer, machine->state().answer(question));
   co_return answer.SerializeAsString();
 }
@@ -81,7 +81,7 @@ Task<Result<proto::Outcome>> Store::propose(proto::Command command) {
   command.set_now_us(context_.clock.wall_now().us);
   CO_TRY(const Bytes bytes, co_await group_.propose(command.SerializeAsString(), context_.executor.now() + patience));
   proto::Outcome outcome;
-  CO_TRY_STATUS(parse_record(bytes, outcome));
+  CO_TRY_STATUS(parse_into(bytes, outcome));
   co_return outcome;
 }
 
@@ -95,13 +95,13 @@ Task<Result<proto::Answer>> Store::ask(proto::Question question) {
   }
   CO_TRY(const Bytes bytes, co_await group_.query(question.SerializeAsString(), deadline));
   proto::Answer answer;
-  CO_TRY_STATUS(parse_record(bytes, answer));
+  CO_TRY_STATUS(parse_into(bytes, answer));
   co_return answer;
 }
 
 Task<Result<bool>> Store::read(Bytes key, google::protobuf::MessageLite& record) {
   CO_TRY(const std::optional<Bytes> value, co_await get(std::move(key)));
-  if (value) CO_TRY_STATUS(parse_record(*value, record));
+  if (value) CO_TRY_STATUS(parse_into(*value, record));
   co_return value.has_value();
 }
 

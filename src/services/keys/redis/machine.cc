@@ -1,5 +1,6 @@
 #include "services/keys/redis/machine.h"
 
+#include "engine/base/parse_proto.h"
 #include "engine/base/proto_fields.h"
 #include "engine/base/work.h"
 #include "services/keys/commands/channels.h"
@@ -17,11 +18,6 @@ namespace asterism::keys {
 namespace {
 
 constexpr size_t answers_bytes_wanted = 512 << 10, cleared_at_once = 10'000;
-
-Status parse(BytesView bytes, google::protobuf::MessageLite& message) {
-  if (message.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) return {};
-  return fail(ErrorCode::corrupt, "a malformed {}", message.GetTypeName());
-}
 
 Bytes holder_timer(uint64_t holder) { return layout::of('o', {holder}); }
 Bytes pieces_timer(uint64_t id) { return layout::of(layout::piece_kind, {id}); }
@@ -136,7 +132,7 @@ Result<Bytes> Machine::take(BytesView command) {
     outcome = take_calls(kind.bytes());
   } else {
     proto::Entry entry;
-    TRY_STATUS(parse(command, entry));
+    TRY_STATUS(parse_into(command, entry));
     spend_work(work_of_copy(command.size()));
     if (entry.has_restore()) return take_restore(entry.restore());
     TRY_STATUS(check_whole());
@@ -225,7 +221,7 @@ Result<Bytes> Machine::take_other(const proto::Entry& entry) {
   if (entry.has_uploaded_follow()) {
     TRY(Bytes packed, take_pieces(entry.uploaded_follow().id(), entry.uploaded_follow().index()));
     proto::Follow follow;
-    TRY_STATUS(parse(ByteReader(std::exchange(packed, {})).sized(), follow));
+    TRY_STATUS(parse_into(ByteReader(std::exchange(packed, {})).sized(), follow));
     spend_work(work_of_copy(follow.ByteSizeLong()));
     return take_follow(follow);
   }
@@ -406,7 +402,7 @@ Result<std::optional<Bytes>> Machine::answer(BytesView bytes) const {
       return answer_is_ready(kind.bytes());
     case proto::Question::kMessages: {
       proto::MessagesAfter wanted;
-      TRY_STATUS(parse(kind.bytes(), wanted));
+      TRY_STATUS(parse_into(kind.bytes(), wanted));
       Keyspace keys(records_, head_, clock_ms());
       TRY(const auto messages, channels::messages_after(keys, wanted));
       return messages ? std::optional(messages->SerializeAsString()) : std::nullopt;
@@ -417,12 +413,12 @@ Result<std::optional<Bytes>> Machine::answer(BytesView bytes) const {
       return answer_statistics();
     case proto::Question::kPiece: {
       proto::Piece wanted;
-      TRY_STATUS(parse(kind.bytes(), wanted));
+      TRY_STATUS(parse_into(kind.bytes(), wanted));
       return pieces::read(records_, wanted.id(), wanted.index());
     }
     case proto::Question::kRows: {
       proto::RowsQuestion wanted;
-      TRY_STATUS(parse(kind.bytes(), wanted));
+      TRY_STATUS(parse_into(kind.bytes(), wanted));
       Keyspace keys(records_, head_, clock_ms());
       TRY(const proto::RowsAnswer rows, read_key_rows(keys, wanted));
       return rows.SerializeAsString();

@@ -106,7 +106,7 @@ Task<Status> ZnodeBackup::put_all(BackupReader& in) {
     for (size_t bytes = 0; bytes < restore_bytes_wanted && std::cmp_less(batch.znodes_size(), sweep_znodes_max);) {
       CO_TRY(const std::optional<Bytes> content, co_await in.next_content());
       if (!content) break;
-      CO_TRY(*batch.add_znodes(), parse_record<proto::WholeZnode>(*content));
+      CO_TRY(*batch.add_znodes(), parsed<proto::WholeZnode>(*content));
       bytes += content->size();
     }
     if (batch.znodes().empty()) co_return Status();

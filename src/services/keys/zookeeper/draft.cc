@@ -27,7 +27,7 @@ Result<std::optional<proto::Znode>> Draft::find(BytesView path) const {
   if (!is_valid_path(path)) return std::nullopt;
   TRY(const std::optional<Bytes> stored, get(key::znode(path)));
   if (!stored) return std::nullopt;
-  return parse_record<proto::Znode>(*stored);
+  return parsed<proto::Znode>(*stored);
 }
 
 Result<int64_t> Draft::ephemeral_bytes(int64_t session) const {

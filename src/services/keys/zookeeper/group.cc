@@ -16,13 +16,13 @@ constexpr size_t expiries_at_once = 1024;
 
 Task<Result<proto::Outcome>> parse_outcome(Task<Result<Bytes>> proposed) {
   CO_TRY(const Bytes outcome, co_await std::move(proposed));
-  co_return parse_record<proto::Outcome>(outcome);
+  co_return parsed<proto::Outcome>(outcome);
 }
 
 Task<Result<proto::Answer>> parse_answer(Task<Result<std::optional<Bytes>>> asked) {
   CO_TRY(const std::optional<Bytes> answer, co_await std::move(asked));
   if (!answer) co_return fail(ErrorCode::unavailable, "the leader of the znodes is taking over");
-  co_return parse_record<proto::Answer>(*answer);
+  co_return parsed<proto::Answer>(*answer);
 }
 
 }  // namespace
@@ -46,7 +46,7 @@ class Group::Machine final : public GroupMachine {
   }
 
   Result<Bytes> take(BytesView bytes) override {
-    TRY(const proto::Command command, parse_record<proto::Command>(bytes));
+    TRY(const proto::Command command, parsed<proto::Command>(bytes));
     const int64_t change_before = tree_.latest_change();
     TRY(const proto::Outcome outcome, tree_.take(command, now().us / 1000));
     if (tree_.latest_change() != change_before) notify(change_subject);
@@ -55,7 +55,7 @@ class Group::Machine final : public GroupMachine {
   }
 
   Result<std::optional<Bytes>> answer(BytesView bytes) const override {
-    TRY(const proto::Question question, parse_record<proto::Question>(bytes));
+    TRY(const proto::Question question, parsed<proto::Question>(bytes));
     // Until this leader has taken over, an earlier one's command may still expire a session that this one renews.
     if (!question.reads().empty() && !tree_.sessions().empty() && !group_.keeps_time()) {
       group_.takeover_wanted_.wake_all();

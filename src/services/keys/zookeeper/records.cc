@@ -52,7 +52,7 @@ Result<std::optional<proto::Znode>> find_znode(const OrderedMap& map, BytesView 
   if (!is_valid_path(path)) return std::nullopt;
   TRY(const std::optional<Bytes> stored, map.get(key::znode(path)));
   if (!stored) return std::nullopt;
-  return parse_record<proto::Znode>(*stored);
+  return parsed<proto::Znode>(*stored);
 }
 
 Result<Bytes> read_data(const OrderedMap& map, BytesView path) {

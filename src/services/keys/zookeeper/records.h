@@ -1,6 +1,7 @@
 // Where the tree lies in its map: format 1 of docs/internals/zookeeper.md.
 #pragma once
 
+#include "engine/base/parse_proto.h"
 #include "engine/storage/ordered_map.h"
 #include "services/keys/zookeeper/wire.h"
 #include "services/keys/zookeeper/zookeeper.pb.h"
@@ -37,14 +38,6 @@ Range ephemerals(int64_t session);
 Bytes ephemeral_bytes(int64_t session);
 
 }  // namespace key
-
-/// Errors: corrupt.
-template <class Proto>
-Result<Proto> parse_record(BytesView bytes) {
-  Proto proto;
-  if (proto.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) return proto;
-  return fail(ErrorCode::corrupt, "a malformed {}", proto.GetTypeName());
-}
 
 // Errors of these: corrupt, io.
 

@@ -127,7 +127,7 @@ Task<Result<bool>> is_imported(Server& server, const proto::WholeZnode& saved) {
 
 Task<Status> add_znodes(Server& server, BytesView message) {
   proto::Command command;
-  CO_TRY(*command.mutable_restore(), parse_record<proto::Command::Restore>(message));
+  CO_TRY(*command.mutable_restore(), parsed<proto::Command::Restore>(message));
   const Result<proto::Outcome> added =
       co_await server.group.propose(command, server.context.executor.now() + route_limit);
   if (added) co_return Status();

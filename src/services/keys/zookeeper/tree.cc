@@ -40,7 +40,7 @@ Status reply_to_reads(Reader& reader, const proto::Reads& reads, proto::Replies&
 
 Status Tree::load() {
   TRY(const std::optional<Bytes> stored, map_.get(key::head));
-  TRY(head_, parse_record<proto::Head>(stored.value_or("")));
+  TRY(head_, parsed<proto::Head>(stored.value_or("")));
   if (head_.format() > tree_format)
     return fail(ErrorCode::unsupported, "the znodes have format {}, which needs a later version", head_.format());
   changes_ = ChangeLog(head_.zxid());

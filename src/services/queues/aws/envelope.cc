@@ -6,8 +6,8 @@
 #include "engine/base/base64.h"
 #include "engine/base/digest.h"
 #include "engine/base/parse_as.h"
+#include "engine/base/parse_proto.h"
 #include "services/queues/limits.h"
-#include "services/queues/message/parse.h"
 
 namespace asterism::queues::aws {
 

@@ -4,8 +4,8 @@
 
 #include "engine/base/hash.h"
 #include "engine/base/parse_as.h"
+#include "engine/base/parse_proto.h"
 #include "services/queues/limits.h"
-#include "services/queues/message/parse.h"
 
 namespace asterism::queues {
 

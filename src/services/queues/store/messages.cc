@@ -1,7 +1,7 @@
 #include "services/queues/store/messages.h"
 
+#include "engine/base/parse_proto.h"
 #include "engine/base/proto_fields.h"
-#include "services/queues/message/parse.h"
 
 namespace asterism::queues {
 

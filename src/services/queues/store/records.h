@@ -4,9 +4,9 @@
 #include <map>
 #include <set>
 
+#include "engine/base/parse_proto.h"
 #include "engine/storage/ordered_map.h"
 #include "services/queues/message/message.h"
-#include "services/queues/message/parse.h"
 #include "services/queues/message/selector.h"
 #include "services/queues/store/messages.h"
 
