@@ -4,6 +4,7 @@
 #include "engine/base/utf8.h"
 #include "engine/runtime/io.h"
 #include "engine/runtime/task_group.h"
+#include "front/http/json_members.h"
 #include "front/service/request_parts.h"
 #include "node/node.h"
 #include "node/node_rpc.h"
@@ -14,11 +15,7 @@ namespace {
 constexpr Duration trail_limit = 4s;
 constexpr size_t subject_bytes_max = 256, reason_bytes_max = 1024;
 
-boost::json::object object_in(BytesView text) {
-  boost::json::error_code malformed;
-  boost::json::value value = boost::json::parse(text, malformed);
-  return value.is_object() ? std::move(value.get_object()) : boost::json::object();
-}
+boost::json::object object_in(BytesView text) { return parse_json_object(text).value_or(boost::json::object()); }
 
 /// A flag that is set stands for itself by its name.
 std::string words_for(std::span<const std::string_view> subjects, const boost::json::object& members) {

@@ -3,6 +3,7 @@
 #include "engine/base/utf8.h"
 #include "engine/runtime/programs.h"
 #include "engine/runtime/task_group.h"
+#include "front/http/json_members.h"
 #include "front/service/request_parts.h"
 
 namespace asterism {
@@ -69,10 +70,9 @@ Task<Result<ScheduledRun>> run_backup_process(BackupProcessPorts ports, BackupSc
   const Result<ProgramEnd> end = co_await wait(program);
   if (!end) co_return backup_failure("its process failed: " + end.error().message);
 
-  boost::json::error_code malformed;
-  boost::json::value line = boost::json::parse(output, malformed);
-  if (!end->succeeded() || !line.is_object()) co_return backup_failure(why_backup_failed(*end, errors));
-  boost::json::object& result = line.get_object();
+  auto line = parse_json_object(output);
+  if (!end->succeeded() || !line) co_return backup_failure(why_backup_failed(*end, errors));
+  boost::json::object& result = *line;
   if (const boost::json::array* notes = result["notes"].if_array())
     for (const boost::json::value& note : *notes) ports.log.warning("{}", boost::json::serialize(note));
   run.backup = static_cast<uint32_t>(integer_member(result, "backup"));

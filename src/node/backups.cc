@@ -3,6 +3,7 @@
 #include <ranges>
 
 #include "engine/cluster/rescue.h"
+#include "front/http/json_members.h"
 #include "front/service/request_parts.h"
 #include "front/service/services.h"
 #include "node/node_rpc.h"
@@ -14,9 +15,7 @@ namespace {
 constexpr Duration backup_request_limit = 30s, backup_barrier_limit = 5s, backup_plan_limit = 5s;
 
 boost::json::object progress_of(const OpenRestores::Restore& restore) {
-  boost::json::error_code bad;
-  boost::json::value progress = boost::json::parse(restore.progress, bad);
-  return !bad && progress.is_object() ? std::move(progress.get_object()) : boost::json::object();
+  return parse_json_object(restore.progress).value_or(boost::json::object());
 }
 
 boost::json::array hints_json(const std::vector<BackupHint>& hints) {
@@ -29,10 +28,8 @@ boost::json::array hints_json(const std::vector<BackupHint>& hints) {
 /// Those for the request's service.
 std::vector<BackupHint> hints_in(const boost::json::object& request) {
   std::vector<BackupHint> hints;
-  const boost::json::value* all = request.if_contains("hints");
-  if (all == nullptr || !all->is_array()) return hints;
   const std::string service = exact_text_member(request, "service");
-  for (const boost::json::value& each : all->get_array()) {
+  for (const boost::json::value& each : array_member(request, "hints")) {
     const boost::json::value* numbers = each.is_object() ? each.get_object().if_contains("numbers") : nullptr;
     if (numbers == nullptr || !numbers->is_array() || exact_text_member(each.get_object(), "service") != service)
       continue;
@@ -54,12 +51,10 @@ Bytes BackupMessage::encode() && {
 
 Result<BackupMessage> BackupMessage::decode(Bytes bytes) {
   const size_t end = bytes.rfind('\n');
-  boost::json::error_code bad;
-  boost::json::value head = boost::json::parse(BytesView(bytes).substr(end + 1), bad);
-  if (end == Bytes::npos || bad || !head.is_object())
-    return fail(ErrorCode::corrupt, "a message about a backup is malformed");
+  auto head = parse_json_object(BytesView(bytes).substr(end + 1));
+  if (end == Bytes::npos || !head) return fail(ErrorCode::corrupt, "a message about a backup is malformed");
   bytes.resize(end);
-  return BackupMessage{.head = std::move(head.get_object()), .payload = std::move(bytes)};
+  return BackupMessage{.head = std::move(*head), .payload = std::move(bytes)};
 }
 
 Backups::Backups(Member& member, const AccessState& access, const Rescue& rescue, std::string cluster_name)

@@ -5,6 +5,7 @@
 #include "engine/base/hash.h"
 #include "engine/ports/loopback.h"
 #include "front/access/scram.h"
+#include "front/http/json_members.h"
 #include "front/service/json_router.h"
 #include "front/service/request_parts.h"
 #include "node/console_files.h"
@@ -65,9 +66,8 @@ Task<HttpResponse> ConsoleFace::act_on_node(HttpRequest request) {
   node_.audit().change("", request.from, fmt::format("CONSOLE {}", rest), {});
   auto answer = co_await environment_->ask_supervisor(boost::json::serialize(question));
   if (!answer) co_return json_error(503, answer.error().message);
-  boost::json::error_code bad;
-  const boost::json::value said = boost::json::parse(*answer, bad);
-  const bool done = !bad && said.is_object() && !said.get_object().contains("error");
+  const auto said = parse_json_object(*answer);
+  const bool done = said && !said->contains("error");
   co_return HttpResponse::json(done ? 200 : 409, std::move(*answer));
 }
 
@@ -96,10 +96,8 @@ HttpResponse ConsoleFace::set_fault(const HttpRequest& request) {
   if (delay_ms < 0 || delay_ms > LinkFault::delay_max / 1ms || seconds < 1 || seconds > LinkFault::lasting_max / 1s)
     return HttpResponse::text(400, fmt::format("delay_ms must be 0 to {}, and seconds 1 to {}\n",
                                                LinkFault::delay_max / 1ms, LinkFault::lasting_max / 1s));
-  const boost::json::value* cut = value.get_object().if_contains("cut");
-  LinkFault fault{.cut = cut != nullptr && *cut == true, .delay = delay_ms * 1ms};
-  if (const boost::json::value* far = value.get_object().if_contains("between_datacenters");
-      far != nullptr && *far == true)
+  LinkFault fault{.cut = flag_member(*value, "cut"), .delay = delay_ms * 1ms};
+  if (flag_member(*value, "between_datacenters"))
     for (const NodeInfo* other : node_.cluster().all_nodes())
       if (other->place.datacenter == node_.config().place.datacenter) fault.spared.insert(other->id);
   node_.audit().change("", request.from,

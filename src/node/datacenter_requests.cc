@@ -4,6 +4,7 @@
 #include <ranges>
 
 #include "engine/cluster/takeover.h"
+#include "front/http/json_members.h"
 #include "front/service/request_parts.h"
 #include "front/service/stretch_guard.h"
 #include "node/member_requests.h"
@@ -83,10 +84,9 @@ const char* to_string(DatacenterAction action) {
 
 Task<HttpResponse> change_datacenters(Node& node, Executor& executor, DatacenterAction action, HttpRequest request) {
   if (!is_same_origin(request)) co_return HttpResponse::text(403, "only pages of this server may do this\n");
-  boost::json::error_code error;
-  const boost::json::value body = boost::json::parse(request.body, error);
-  if (error || !body.is_object()) co_return HttpResponse::text(400, "the body must be a JSON object\n");
-  const Result<boost::json::object> answer = co_await act_on_datacenters(node, executor, action, body.get_object());
+  const auto body = parse_json_object(request.body);
+  if (!body) co_return HttpResponse::text(400, "the body must be a JSON object\n");
+  const Result<boost::json::object> answer = co_await act_on_datacenters(node, executor, action, *body);
   co_return answer ? HttpResponse::json(200, boost::json::serialize(*answer)) : refusal(answer.error());
 }
 

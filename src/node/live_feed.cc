@@ -4,6 +4,7 @@
 #include <boost/json.hpp>
 #include "engine/cluster/verdict_watch.h"
 
+#include "front/http/json_members.h"
 #include "node/change_report.h"
 #include "node/node_rpc.h"
 
@@ -173,10 +174,9 @@ Task<void> LiveFeed::ask(NodeId node) {
   peer.asking = false;
   peer.misses = answer ? 0 : peer.misses + 1;
   if (!answer) co_return;
-  boost::json::error_code bad;
-  boost::json::value load = boost::json::parse(*answer, bad);
-  if (bad || !load.is_object()) co_return;
-  peer.load = std::move(load.get_object());
+  auto load = parse_json_object(*answer);
+  if (!load) co_return;
+  peer.load = std::move(*load);
 }
 
 Task<void> LiveFeed::ask_supervisor() {

@@ -5,6 +5,7 @@
 
 #include "engine/base/hash.h"
 #include "engine/cluster/verdict_watch.h"
+#include "front/http/json_members.h"
 #include "front/service/request_parts.h"
 #include "node/machine_changes.h"
 
@@ -139,19 +140,17 @@ static HttpResponse answer_of(const Status& done) {
 
 Task<HttpResponse> change_members(Node& node, Executor& executor, MemberAction action, HttpRequest request) {
   if (!is_same_origin(request)) co_return HttpResponse::text(403, "only pages of this server may do this\n");
-  boost::json::error_code error;
-  const boost::json::value body = boost::json::parse(request.body, error);
-  if (error || !body.is_object()) co_return HttpResponse::text(400, bad_request);
-  co_return answer_of(co_await carry_out(node, action, body.get_object(), executor.now() + decide_limit));
+  const auto body = parse_json_object(request.body);
+  if (!body) co_return HttpResponse::text(400, bad_request);
+  co_return answer_of(co_await carry_out(node, action, *body, executor.now() + decide_limit));
 }
 
 Task<HttpResponse> recover_groups(Node& node, Executor& executor, HttpRequest request) {
   constexpr Duration recover_limit = 30s;
   if (!is_same_origin(request)) co_return HttpResponse::text(403, "only pages of this server may do this\n");
-  boost::json::error_code error;
-  const boost::json::value body = boost::json::parse(request.body, error);
-  if (error || !body.is_object()) co_return HttpResponse::text(400, "the body must be a JSON object\n");
-  const boost::json::value* lose_data = body.get_object().if_contains("lose_data");
+  const auto body = parse_json_object(request.body);
+  if (!body) co_return HttpResponse::text(400, "the body must be a JSON object\n");
+  const boost::json::value* lose_data = body->if_contains("lose_data");
   std::vector<Problem> stuck;
   const Status recovered =
       co_await node.recover(lose_data != nullptr && *lose_data == true, stuck, executor.now() + recover_limit);
@@ -219,12 +218,11 @@ Task<HttpResponse> balance_page(Node& node, Executor& executor) {
 Task<HttpResponse> reset_password(Node& node, Executor& executor, HttpRequest request) {
   if (!is_same_origin(request)) co_return HttpResponse::text(403, "only pages of this server may do this\n");
   if (!node.config().authentication) co_return HttpResponse::text(409, "the cluster has no logins\n");
-  boost::json::error_code error;
-  const boost::json::value body = boost::json::parse(request.body, error);
-  if (error || !body.is_object()) co_return HttpResponse::text(400, "the body must be a JSON object\n");
-  auto verifier = parse_verifiers(exact_text_member(body.get_object(), "verifier"));
+  const auto body = parse_json_object(request.body);
+  if (!body) co_return HttpResponse::text(400, "the body must be a JSON object\n");
+  auto verifier = parse_verifiers(exact_text_member(*body, "verifier"));
   if (!verifier) co_return HttpResponse::text(400, verifier.error().message + "\n");
-  const RoleChange change{.name = exact_text_member(body.get_object(), "name"),
+  const RoleChange change{.name = exact_text_member(*body, "name"),
                           .password = std::move(verifier->password),
                           .other_password = std::move(verifier->other_password)};
   const auto changed = co_await node.metadata().propose(AccessState::section_name, AccessState::alter(change),
@@ -236,10 +234,9 @@ Task<HttpResponse> reset_password(Node& node, Executor& executor, HttpRequest re
 
 Task<HttpResponse> change_setting(Node& node, Executor& executor, HttpRequest request) {
   if (!is_same_origin(request)) co_return HttpResponse::text(403, "only pages of this server may do this\n");
-  boost::json::error_code error;
-  const boost::json::value body = boost::json::parse(request.body, error);
-  if (error || !body.is_object()) co_return HttpResponse::text(400, bad_setting);
-  auto name = text_of(body.get_object(), "name"), value = text_of(body.get_object(), "value");
+  const auto body = parse_json_object(request.body);
+  if (!body) co_return HttpResponse::text(400, bad_setting);
+  auto name = text_of(*body, "name"), value = text_of(*body, "value");
   if (!name || !value) co_return HttpResponse::text(400, bad_setting);
   co_return answer_of(co_await node.set(std::move(*name), std::move(*value), executor.now() + decide_limit));
 }

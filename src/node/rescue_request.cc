@@ -3,6 +3,7 @@
 #include <boost/json.hpp>
 
 #include "engine/cluster/rescue.h"
+#include "front/http/json_members.h"
 #include "front/service/request_parts.h"
 #include "front/service/services.h"
 
@@ -48,9 +49,8 @@ boost::json::object describe_rescue(Node& node, const RescuePlan& plan) {
 
 Task<HttpResponse> serve_rescue(Node& node, Executor& executor, HttpRequest request) {
   if (!is_same_origin(request)) co_return HttpResponse::text(403, "only pages of this server may do this\n");
-  boost::json::error_code error;
-  const boost::json::value body = boost::json::parse(request.body, error);
-  if (error || !body.is_object()) co_return HttpResponse::text(400, "the body must be a JSON object\n");
+  const auto body = parse_json_object(request.body);
+  if (!body) co_return HttpResponse::text(400, "the body must be a JSON object\n");
   const Health health = node.health();
   const NameOfScope name_of = [&health](const std::string& scope) { return health.name_of(scope); };
   Result<RescuePlan> plan = co_await node.rescue().plan(name_of);
@@ -59,7 +59,7 @@ Task<HttpResponse> serve_rescue(Node& node, Executor& executor, HttpRequest requ
     for (const auto& [service, stranded] : co_await node.find_stranded(plan->gone, executor.now() + stranded_limit))
       if (!stranded.things.empty())
         plan->missing.push_back({service, stranded.things + ": the machines that are left cannot read them"});
-  if (const boost::json::value* confirmed = body.get_object().if_contains("gone")) {
+  if (const boost::json::value* confirmed = body->if_contains("gone")) {
     const std::string gone = fmt::to_string(fmt::join(plan->gone_names, ", "));
     if (*confirmed != boost::json::value(names_as_json(plan->gone_names)))
       co_return HttpResponse::text(409, fmt::format("the machines that are gone are now {}: run this again\n", gone));

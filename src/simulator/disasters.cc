@@ -93,9 +93,7 @@ Task<HttpResponse> DisasterRun::post(std::string target, boost::json::object bod
 }
 
 boost::json::object object_in(const HttpResponse& response) {
-  boost::json::error_code ignored;
-  const boost::json::value parsed = boost::json::parse(response.body, ignored);
-  return parsed.is_object() ? parsed.get_object() : boost::json::object();
+  return parse_json_object(response.body).value_or(boost::json::object());
 }
 
 /// No disk is ever damaged, so only a rescue may lose data.

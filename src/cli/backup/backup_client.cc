@@ -1,6 +1,7 @@
 #include "cli/backup/backup_client.h"
 
 #include "front/command/ask_nodes.h"
+#include "front/http/json_members.h"
 
 namespace asterism {
 
@@ -32,18 +33,9 @@ Task<Result<boost::json::object>> BackupClient::connect() {
   co_return fail(std::move(refusal));
 }
 
-std::vector<std::string> texts_in(const boost::json::object& object, std::string_view name) {
-  std::vector<std::string> texts;
-  for (const boost::json::value& each : array_member(object, name))
-    if (each.is_string()) texts.emplace_back(each.get_string());
-  return texts;
-}
-
 std::map<std::string, std::string> named_texts_in(const boost::json::object& object, std::string_view name) {
   std::map<std::string, std::string> texts;
-  const boost::json::value* found = object.if_contains(name);
-  if (found == nullptr || !found->is_object()) return texts;
-  for (const auto& [key, value] : found->get_object())
+  for (const auto& [key, value] : object_member(object, name))
     if (value.is_string()) texts.emplace(key, value.get_string());
   return texts;
 }

@@ -24,8 +24,6 @@ class BackupClient {
   size_t chosen_ = 0;
 };
 
-/// The strings in the object's array of that name.
-std::vector<std::string> texts_in(const boost::json::object& object, std::string_view name);
 /// The members of the object of that name that are strings.
 std::map<std::string, std::string> named_texts_in(const boost::json::object& object, std::string_view name);
 

@@ -8,6 +8,7 @@
 #include "engine/runtime/real/secret.h"
 #include "front/access/scram.h"
 #include "front/command/ask_nodes.h"
+#include "front/http/json_members.h"
 #include "front/service/request_parts.h"
 
 namespace asterism {
@@ -30,10 +31,9 @@ Result<boost::json::object> checked_object(BytesView text) {
   const BytesView json = text.substr(0, end);
   if (end == BytesView::npos || text.substr(end + 1) != checksum_line(json))
     return fail(ErrorCode::corrupt, "its bytes do not match its checksum");
-  boost::json::error_code bad;
-  boost::json::value value = boost::json::parse(json, bad);
-  if (bad || !value.is_object()) return fail(ErrorCode::corrupt, "it is no JSON object");
-  return std::move(value.get_object());
+  auto value = parse_json_object(json);
+  if (!value) return fail(ErrorCode::corrupt, "it is no JSON object");
+  return std::move(*value);
 }
 
 Bytes seal_with_new_salt(const BackupKey& key, const std::string& file, BytesView plain) {
@@ -137,10 +137,10 @@ Result<BackupManifest> BackupManifest::parse(BytesView text) {
   if (integer_member(object, "format") != format) return fail(ErrorCode::unsupported, "a later release has written it");
   BackupManifest manifest{.number = static_cast<uint32_t>(integer_member(object, "number")),
                           .cluster = exact_text_member(object, "cluster"),
-                          .members = texts_in(object, "members"),
+                          .members = strings_member(object, "members"),
                           .given_up = integer_member(object, "given_up"),
                           .taken_us = integer_member(object, "taken_us"),
-                          .lacking = texts_in(object, "lacking")};
+                          .lacking = strings_member(object, "lacking")};
   for (const boost::json::value& each : array_member(object, "parts")) {
     TRY(Part part, parse_part(each));
     manifest.parts.push_back(std::move(part));

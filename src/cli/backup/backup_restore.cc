@@ -6,6 +6,7 @@
 #include "engine/base/hash.h"
 #include "front/command/ask_nodes.h"
 #include "front/command/output.h"
+#include "front/http/json_members.h"
 #include "front/service/services.h"
 
 namespace asterism {
@@ -41,7 +42,7 @@ RestoreProgress progress_in(boost::json::object recorded) {
           .taken_us = integer_member(recorded, "taken_us"),
           .folder = exact_text_member(recorded, "folder"),
           .replicas = static_cast<uint32_t>(integer_member(recorded, "replicas")),
-          .finished = texts_in(recorded, "finished"),
+          .finished = strings_member(recorded, "finished"),
           .service = exact_text_member(recorded, "service"),
           .finished_parts = static_cast<uint32_t>(integer_member(recorded, "finished_parts"))};
 }
@@ -141,7 +142,7 @@ bool BackupRestore::replaces(const std::string& service) const {
 Task<Status> BackupRestore::run(RestoreRows restore_rows) {
   CO_TRY_STATUS(read_manifest());
   CO_TRY(const boost::json::object cluster, co_await client_.connect());
-  CO_TRY(std::vector<const Part*> parts, choose_parts(texts_in(cluster, "services")));
+  CO_TRY(std::vector<const Part*> parts, choose_parts(strings_member(cluster, "services")));
   for (const Part* part : parts)
     if (restored_.empty() || restored_.back() != part->service) restored_.push_back(part->service);
   std::erase_if(parts, [&](const Part* part) { return std::ranges::count(progress_.finished, part->service) > 0; });
@@ -150,7 +151,7 @@ Task<Status> BackupRestore::run(RestoreRows restore_rows) {
   // Of a schema nothing can rest, and it must never be resumed by replacing.
   if (!choice_.only_missing) CO_TRY_STATUS(co_await begin());
   has_begun_ = true;
-  if (is_recorded_) move_to_end(texts_in(cluster, "last"), parts);
+  if (is_recorded_) move_to_end(strings_member(cluster, "last"), parts);
   CO_TRY_STATUS(co_await restore_services(std::move(parts), restore_rows));
   bar_.clear();
   if (!is_recorded_) co_return Status();
@@ -293,7 +294,7 @@ Task<Status> BackupRestore::send(Transfer& transfer, bool last) {
     Bytes payload = pooled_room(piece.size() + BackupMessage::head_room_bytes);
     payload += piece;
     CO_TRY(BackupMessage answer, co_await client_.call(transfer.request, std::move(payload)));
-    std::ranges::move(texts_in(answer.head, "notes"), std::back_inserter(notes_));
+    std::ranges::move(strings_member(answer.head, "notes"), std::back_inserter(notes_));
     transfer.has_ended = answer.head["ended"] == true;
     if (answer.head["taken"] != true) continue;
     rest.remove_prefix(piece.size());

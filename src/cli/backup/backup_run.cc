@@ -4,6 +4,7 @@
 
 #include "engine/runtime/task_group.h"
 #include "front/command/ask_nodes.h"
+#include "front/http/json_members.h"
 #include "front/service/request_parts.h"
 
 namespace asterism {
@@ -25,10 +26,7 @@ bool has_moved(boost::json::object before, boost::json::object after) {
   });
 }
 
-bool has_open_restore(const boost::json::object& cluster) {
-  const boost::json::value* restores = cluster.if_contains("restores");
-  return restores != nullptr && restores->is_object() && !restores->get_object().empty();
-}
+bool has_open_restore(const boost::json::object& cluster) { return !object_member(cluster, "restores").empty(); }
 
 }  // namespace
 
@@ -84,14 +82,14 @@ Task<Status> BackupRun::run(bool is_new_cluster) {
   beside.spawn(keep_lock());
   CO_TRY(const boost::json::object cluster, co_await client_.connect());
   manifest_.cluster = exact_text_member(cluster, "cluster");
-  manifest_.members = texts_in(cluster, "members");
+  manifest_.members = strings_member(cluster, "members");
   manifest_.given_up = integer_member(cluster, "given_up");
-  not_built_ = texts_in(cluster, "not_built");
+  not_built_ = strings_member(cluster, "not_built");
   manifest_.taken_us = core_.clock().wall_now().us;
   CO_TRY_STATUS(read_backup_before(is_new_cluster));
   CO_TRY_STATUS(folder_.begin_backup(manifest_.number));
   // A service is saved before those that it refers to: a torrent before its files.
-  const std::vector<std::string> services = texts_in(cluster, "services");
+  const std::vector<std::string> services = strings_member(cluster, "services");
   for (const std::string& service : std::views::reverse(services)) CO_TRY_STATUS(co_await save_patiently(service));
   if (has_open_restore(cluster) || has_open_restore((co_await client_.connect()).value_or(cluster)))
     manifest_.lacking.emplace_back(
@@ -129,7 +127,7 @@ Task<Result<boost::json::object>> BackupRun::plan(std::string service) {
 
 Task<Result<BackupRun::Saved>> BackupRun::save_service(std::string service) {
   CO_TRY(const boost::json::object planned, co_await plan(service));
-  Saved saved{.parts = {}, .lacking = texts_in(planned, "lacking"), .notes = {}};
+  Saved saved{.parts = {}, .lacking = strings_member(planned, "lacking"), .notes = {}};
   std::vector<Planned> parts;
   for (const boost::json::value& each : array_member(planned, "parts")) {
     const boost::json::object* part = each.if_object();
@@ -211,7 +209,7 @@ Task<Status> BackupRun::save_part(BackupManifest::Part& part, int64_t node, Save
     ByteReader in(payload);
     for (const auto& [hash, size] : std::exchange(wanted, {}))
       CO_TRY_STATUS(store(part.service, hash, payload.slice(in.raw(size))));
-    std::ranges::move(texts_in(answer.head, "lacking"), std::back_inserter(saved.lacking));
+    std::ranges::move(strings_member(answer.head, "lacking"), std::back_inserter(saved.lacking));
     std::ranges::copy(array_member(answer.head, "hints"), std::back_inserter(saved.hints));
     part.unreplicated.merge(named_texts_in(answer.head, "unreplicated"));
     if (answer.head["ended"] == true) co_return Status();

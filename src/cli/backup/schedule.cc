@@ -9,6 +9,7 @@
 #include "front/command/output.h"
 #include "front/command/run_task.h"
 #include "front/command/since.h"
+#include "front/http/json_members.h"
 
 namespace asterism {
 namespace {
@@ -71,8 +72,7 @@ void print_backup_schedule(const boost::json::object& schedule) {
     kept.push_back("one a day for " + plural(days, "day"));
   if (kept.empty()) kept.emplace_back("all");
   print_line(fmt::format("  {} {}", dim("keeps"), fmt::join(kept, ", and ")));
-  const boost::json::value* encrypted = schedule.if_contains("encrypted");
-  print_line(fmt::format("  {} {}", dim("encrypted"), encrypted != nullptr && *encrypted == true ? "yes" : "no"));
+  print_line(fmt::format("  {} {}", dim("encrypted"), flag_member(schedule, "encrypted") ? "yes" : "no"));
   const boost::json::value* last = schedule.if_contains("last");
   if (last == nullptr || !last->is_object() || !last->get_object().contains("error")) return;
   print_line(fmt::format("  {} on {}: {}", coloured("failed", Colour::yellow), text_member(last->get_object(), "node"),

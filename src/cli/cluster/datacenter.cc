@@ -8,6 +8,7 @@
 #include "front/command/look_until.h"
 #include "front/command/output.h"
 #include "front/command/progress_bar.h"
+#include "front/http/json_members.h"
 
 namespace asterism {
 namespace {
@@ -23,11 +24,6 @@ struct DatacenterOptions {
   bool json = false, yes = false, lose_data = false, only = false, none = false;
 };
 
-boost::json::object datacenters_in(const boost::json::object& status) {
-  const boost::json::value* found = status.if_contains("datacenters");
-  return found != nullptr && found->is_object() ? found->get_object() : boost::json::object();
-}
-
 Result<boost::json::object> ask_datacenters(const std::string& data) {
   TRY(const std::vector<NodeAnswer> answers, ask_status(data));
   const boost::json::object* fresh = freshest(answers);
@@ -40,7 +36,7 @@ Result<boost::json::object> ask_datacenters(const std::string& data) {
 Status print_datacenters(const DatacenterOptions& options) {
   TRY(const boost::json::object status, ask_datacenters(options.data));
   if (options.json) {
-    print_line(boost::json::serialize(datacenters_in(status)));
+    print_line(boost::json::serialize(object_member(status, "datacenters")));
     return {};
   }
   const std::vector<std::string> lines = describe_datacenters(status);
@@ -59,7 +55,7 @@ Status change_and_wait(const DatacenterOptions& options, const char* action, con
     const auto outcome = look_until(replicas_move_limit, [&]() -> std::optional<Status> {
       const auto status = ask_datacenters(options.data);
       if (!status) return fail(status.error());
-      const boost::json::object state = datacenters_in(*status);
+      const boost::json::object state = object_member(*status, "datacenters");
       const int64_t moving = integer_member(state, "moving");
       const std::string phase = text_member(state, "stretch");
       if (phase == "out" || (phase != "filling" && moving == 0)) return Status();
@@ -174,7 +170,7 @@ std::string describe_stretch(const boost::json::object& state) {
 }  // namespace
 
 std::vector<std::string> describe_datacenters(const boost::json::object& status) {
-  const boost::json::object state = datacenters_in(status);
+  const boost::json::object state = object_member(status, "datacenters");
   std::vector<std::string> lines;
   if (!array_member(state, "sides").empty()) lines.push_back(describe_stretch(state));
   if (const std::string home = text_member(state, "home"); !home.empty())

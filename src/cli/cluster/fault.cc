@@ -6,6 +6,7 @@
 #include "engine/cluster/faulty_network.h"
 #include "front/command/ask_nodes.h"
 #include "front/command/output.h"
+#include "front/http/json_members.h"
 
 namespace asterism {
 namespace {
@@ -55,8 +56,7 @@ Status list_faults(const FaultOptions& options) {
   if (faults.empty()) print_line("no node has a fault");
   for (const auto& [name, fault] : faults) {
     const int64_t delay_ms = integer_member(fault.as_object(), "delay_ms");
-    const boost::json::value* far = fault.as_object().if_contains("between_datacenters");
-    const bool is_far = far != nullptr && *far == true;
+    const bool is_far = flag_member(fault.as_object(), "between_datacenters");
     const std::string what = fault.at("cut") == true
                                  ? fmt::format("is cut off from the other {}", is_far ? "datacenters" : "nodes")
                                  : fmt::format("sends {} ms late{}", delay_ms, is_far ? " to other datacenters" : "");

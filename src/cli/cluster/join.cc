@@ -27,6 +27,7 @@
 #include "front/command/passwords.h"
 #include "front/config/further_nodes.h"
 #include "front/http/http_client.h"
+#include "front/http/json_members.h"
 
 namespace asterism {
 namespace {
@@ -153,10 +154,9 @@ Result<boost::json::object> ask_member(Joining& joining, Network& network, HttpM
   if (answer->status == 403) return fail(ErrorCode::unauthorized, "{}: {}", who, said);
   if (answer->status == 404) return fail(ErrorCode::unsupported, "{} does not support joining with a token", who);
   if (answer->status != 200) return fail(ErrorCode::unavailable, "{}: {}", who, said);
-  boost::json::error_code error;
-  boost::json::value value = boost::json::parse(answer->body, error);
-  if (error || !value.is_object()) return fail(ErrorCode::corrupt, "{} gave no JSON object", who);
-  return std::move(value.get_object());
+  auto value = parse_json_object(answer->body);
+  if (!value) return fail(ErrorCode::corrupt, "{} gave no JSON object", who);
+  return std::move(*value);
 }
 
 Status prepare_folder(Joining& joining) {

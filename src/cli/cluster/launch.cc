@@ -10,6 +10,7 @@
 #include "front/command/cluster_folder.h"
 #include "front/command/output.h"
 #include "front/config/further_nodes.h"
+#include "front/http/json_members.h"
 
 namespace asterism {
 
@@ -36,8 +37,7 @@ static Status read_report(const NodeConfig& config, const std::optional<std::str
   const auto* members = report.if_object();
   if (!line || error || !members)
     return fail(ErrorCode::closed, "{} ended before it served: see {}", config.name, log_path(config));
-  const auto* ready = members->if_contains("ready");
-  if (ready && ready->is_bool() && ready->get_bool()) return {};
+  if (flag_member(*members, "ready")) return {};
   const auto* code = members->if_contains("code");
   const auto* message = members->if_contains("error");
   const bool known = code && code->is_int64() && code->get_int64() >= 0 &&

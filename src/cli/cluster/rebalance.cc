@@ -6,6 +6,7 @@
 #include "cli/cluster/members.h"
 #include "front/command/ask_nodes.h"
 #include "front/command/output.h"
+#include "front/http/json_members.h"
 
 namespace asterism {
 namespace {
@@ -56,11 +57,6 @@ Result<std::string> under_way(const std::string& data) {
   return change && text_member(*change, "what") == "rebalance" ? text_member(*change, "node") : std::string();
 }
 
-bool load_matters(const boost::json::object& seen) {
-  const boost::json::value* matters = seen.if_contains("load_matters");
-  return matters && matters->is_bool() && matters->get_bool();
-}
-
 std::vector<MachineBalance> machines_of(const boost::json::object& seen) {
   std::vector<MachineBalance> machines;
   for (const boost::json::value& value : array_member(seen, "nodes")) {
@@ -100,9 +96,9 @@ void print_balance(const boost::json::object& seen) {
   if (has_cores)
     print_line(dim(fmt::format("  steps even single cores, of which one stores {:.1f} % off the mean",
                                real_member(seen, "unevenness") * 100)));
-  print_line(
-      dim(fmt::format("  load: of replicas, as of reading {:.0f} small rows a second by {}{}", mean,
-                      has_cores ? "core" : "node", load_matters(seen) ? "" : "; too little to move anything for")));
+  print_line(dim(fmt::format("  load: of replicas, as of reading {:.0f} small rows a second by {}{}", mean,
+                             has_cores ? "core" : "node",
+                             flag_member(seen, "load_matters") ? "" : "; too little to move anything for")));
 }
 
 Status run_steps(const RebalanceOptions& options, Done& done) {
@@ -130,7 +126,7 @@ Status run_steps(const RebalanceOptions& options, Done& done) {
 
 /// The busiest node's load above the mean, if it is significant.
 std::string load_words(const boost::json::object& seen) {
-  if (!load_matters(seen)) return "";
+  if (!flag_member(seen, "load_matters")) return "";
   return fmt::format("; the busiest does {:.0f} % more than the mean", real_member(seen, "load_excess") * 100);
 }
 

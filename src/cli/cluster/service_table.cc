@@ -5,6 +5,7 @@
 
 #include "cli/cluster/short_numbers.h"
 #include "front/command/output.h"
+#include "front/http/json_members.h"
 
 namespace asterism {
 namespace {
@@ -167,8 +168,7 @@ std::string holdings_text(const boost::json::object& holdings) {
     if (things.ends_with('s')) things.pop_back();
     parts.push_back(count.key() == "bytes" ? size_text(static_cast<uint64_t>(number)) : plural(number, things));
   }
-  const boost::json::value* more = holdings.if_contains("holds_more");
-  return fmt::format("{}{}", more != nullptr && *more == true ? "at least " : "", fmt::join(parts, ", "));
+  return fmt::format("{}{}", flag_member(holdings, "holds_more") ? "at least " : "", fmt::join(parts, ", "));
 }
 
 }  // namespace asterism

@@ -17,13 +17,13 @@
 #include "front/command/machine_answers.h"
 #include "front/command/node_tls.h"
 #include "front/command/output.h"
+#include "front/http/json_members.h"
 
 namespace asterism {
 namespace {
 
 std::string metadata_leader(const boost::json::object* status) {
-  const boost::json::value* metadata = status ? status->if_contains("metadata") : nullptr;
-  return metadata && metadata->is_object() ? text_member(metadata->get_object(), "leader") : "";
+  return status ? text_member(object_member(*status, "metadata"), "leader") : "";
 }
 
 std::optional<uint64_t> resident(const NodeAnswer& answer) {
@@ -38,10 +38,9 @@ std::optional<uint64_t> resident(const NodeAnswer& answer) {
   return static_cast<uint64_t>(bytes->get_int64());
 }
 
-/// Empty for a node that does not answer, and for versions before 0.2.0.
+/// Empty for a node that does not answer.
 std::string version_of(const NodeAnswer& answer) {
-  const boost::json::value* load = answer.status ? answer.status->if_contains("load") : nullptr;
-  return load != nullptr && load->is_object() ? text_member(load->get_object(), "version") : "";
+  return answer.status ? text_member(object_member(*answer.status, "load"), "version") : "";
 }
 
 boost::json::object node_object(const NodeAnswer& answer, const std::vector<NodeAnswer>& answers) {
@@ -103,13 +102,8 @@ void print_json(const std::vector<NodeAnswer>& answers, const std::vector<Servic
   const boost::json::value* shards = fresh ? fresh->if_contains("shards") : nullptr;
   status["shards"] = shards ? *shards : boost::json::value(nullptr);
   if (const auto change = change_under_way(answers)) status["change"] = *change;
-  if (const boost::json::value* level = fresh ? fresh->if_contains("feature_level") : nullptr)
-    status["feature_level"] = *level;
-  if (const boost::json::value* settings = fresh ? fresh->if_contains("settings") : nullptr)
-    status["settings"] = *settings;
-  if (const boost::json::value* backup = fresh ? fresh->if_contains("backup") : nullptr) status["backup"] = *backup;
-  if (const boost::json::value* sides = fresh ? fresh->if_contains("datacenters") : nullptr)
-    status["datacenters"] = *sides;
+  for (const char* name : {"feature_level", "settings", "backup", "datacenters"})
+    if (const boost::json::value* value = fresh ? fresh->if_contains(name) : nullptr) status[name] = *value;
   const std::string leader = metadata_leader(fresh);
   status["leaders"] = {{"metadata", leader.empty() ? boost::json::value(nullptr) : boost::json::value(leader)}};
   for (const char* list : {"errors", "warnings", "hot", "obstacles"}) status[list] = array_member(problems, list);

@@ -13,6 +13,7 @@
 #include "front/command/ask_nodes.h"
 #include "front/command/command.h"
 #include "front/command/output.h"
+#include "front/http/json_members.h"
 
 namespace asterism {
 namespace {
@@ -66,8 +67,7 @@ Result<boost::json::object> ask(const std::string& data, const char* what, const
 
 Result<std::string> ask_for_authority(const NodeConfig& node) {
   TRY(const boost::json::object answer, ask_node(node, {.target = "/join/authority"}));
-  const boost::json::value* authority = answer.if_contains("authority");
-  return authority != nullptr && authority->is_string() ? std::string(authority->get_string()) : std::string();
+  return exact_text_member(answer, "authority");
 }
 
 /// The authority that signs nodes, for a joining machine to verify. "" where they speak plainly on loopback.

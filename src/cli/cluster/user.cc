@@ -9,6 +9,7 @@
 #include "front/command/ask_nodes.h"
 #include "front/command/output.h"
 #include "front/command/passwords.h"
+#include "front/http/json_members.h"
 
 namespace asterism {
 namespace {
@@ -75,10 +76,9 @@ class Session {
     if (response.status != 200)
       return fail(ErrorCode::unavailable, "{} answered {}: {}", node_.name, response.status,
                   printable(without_line_end(response.body).substr(0, 200)));
-    boost::json::error_code error;
-    boost::json::value value = boost::json::parse(response.body, error);
-    if (error || !value.is_object()) return fail(ErrorCode::corrupt, "{} answered no JSON object", node_.name);
-    boost::json::object answer = std::move(value.as_object());
+    auto value = parse_json_object(response.body);
+    if (!value) return fail(ErrorCode::corrupt, "{} answered no JSON object", node_.name);
+    boost::json::object answer = std::move(*value);
     if (text_member(answer, "kind") == "error")
       return fail(ErrorCode::invalid_argument, "{}", text_member(answer, "message"));
     return answer;

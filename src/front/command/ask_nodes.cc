@@ -5,6 +5,7 @@
 #include "front/command/node_tls.h"
 #include "front/command/output.h"
 #include "front/http/http_guard.h"
+#include "front/http/json_members.h"
 
 namespace asterism {
 namespace {
@@ -25,10 +26,9 @@ Result<boost::json::object> object_of(Result<HttpResponse> response) {
   if (response->status != 200)
     return fail(ErrorCode::internal, "it answered {} {}: {}", response->status, http_reason(response->status),
                 printable(said.substr(0, response->status == 503 ? 4000 : 200)));
-  boost::json::error_code error;
-  boost::json::value value = boost::json::parse(response->body, error);
-  if (error || !value.is_object()) return fail(ErrorCode::corrupt, "its answer is no JSON object");
-  return std::move(value.as_object());
+  auto value = parse_json_object(response->body);
+  if (!value) return fail(ErrorCode::corrupt, "its answer is no JSON object");
+  return std::move(*value);
 }
 
 Task<void> ask(Network& network, HttpCall call, Result<boost::json::object>& out) {

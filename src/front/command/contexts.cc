@@ -11,6 +11,7 @@
 #include "front/command/columns.h"
 #include "front/command/command.h"
 #include "front/command/output.h"
+#include "front/http/json_members.h"
 
 namespace asterism {
 namespace {
@@ -156,16 +157,15 @@ Result<Contexts> read_contexts() {
   Contexts contexts;
   if (contexts_folder().empty() || !file_exists(contexts_path())) return contexts;
   TRY(const Bytes text, read_file(contexts_path(), contexts_file_bytes_max));
-  boost::json::error_code malformed;
-  const boost::json::value file = boost::json::parse(text, malformed);
-  if (!file.is_object() || integer_member(file.get_object(), "format") != contexts_format)
+  const auto file = parse_json_object(text);
+  if (!file || integer_member(*file, "format") != contexts_format)
     return fail(ErrorCode::corrupt, "{} is damaged, or of a newer version: correct or delete it", contexts_path());
-  for (const boost::json::value& entry : array_member(file.get_object(), "contexts")) {
+  for (const boost::json::value& entry : array_member(*file, "contexts")) {
     if (!entry.is_object()) continue;
     Server& server = contexts.saved[text_member(entry.get_object(), "name")];
     for (const ContextField& field : context_fields) server.*field.value = text_member(entry.get_object(), field.key);
   }
-  contexts.current = text_member(file.get_object(), "current");
+  contexts.current = text_member(*file, "current");
   if (!contexts.saved.contains(contexts.current)) contexts.current.clear();
   return contexts;
 }

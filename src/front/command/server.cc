@@ -17,6 +17,7 @@
 #include "front/command/passwords.h"
 #include "front/command/run_task.h"
 #include "front/command/server_tls.h"
+#include "front/http/json_members.h"
 #include "front/http/url.h"
 
 namespace asterism {
@@ -178,13 +179,12 @@ Result<ServerView> ask_for_members(RealCore& core, const ServerAddress& server, 
   if (has_logins) {
     TRY(response, log_in_at_server(core, server, *peer));
   }
-  boost::json::error_code malformed;
-  const boost::json::value status = boost::json::parse(response.body, malformed);
-  if (response.status != 200 || !status.is_object())
+  const auto status = parse_json_object(response.body);
+  if (response.status != 200 || !status)
     return fail(ErrorCode::unavailable, "it answered with HTTP status {} and without a node's status", response.status);
-  ServerView view = view_in_status(status.get_object(), has_logins);
+  ServerView view = view_in_status(*status, has_logins);
   std::vector<NodeConfig>& members = view.members;
-  if (members.empty() || text_member(status.get_object(), "state") == "left")
+  if (members.empty() || text_member(*status, "state") == "left")
     return fail(ErrorCode::unavailable, "it is no member of a cluster");
   // A node with `advertise` reports its loopback address, and is reached at the server's.
   const auto is_advertised = [&](const auto& face) { return face.second.advertised.host == server.address.host; };
@@ -195,7 +195,7 @@ Result<ServerView> ask_for_members(RealCore& core, const ServerAddress& server, 
   }
   // Behind a tunnel or a proxy, the members' loopback addresses would lead to another cluster, on this machine.
   const NodeConfig& first = members.front();
-  const bool has_answered = first.name == text_member(status.get_object(), "name");
+  const bool has_answered = first.name == text_member(*status, "name");
   const bool is_forwarded = !is_loopback(peer->host) || (has_answered && first.http_port != peer->port);
   if (is_loopback(first.address) && is_forwarded)
     return fail(ErrorCode::invalid_argument, "its cluster listens on {}: run the command on that cluster's machine",

@@ -1,5 +1,7 @@
 #include "front/http/json_members.h"
 
+#include <boost/json/parse.hpp>
+
 #include <boost/json.hpp>
 
 namespace asterism {
@@ -30,11 +32,30 @@ const boost::json::array& array_member(const boost::json::object& object, std::s
   return value != nullptr && value->is_array() ? value->get_array() : none;
 }
 
+const boost::json::object& object_member(const boost::json::object& object, std::string_view name) {
+  static const boost::json::object none;
+  const boost::json::value* value = object.if_contains(name);
+  return value != nullptr && value->is_object() ? value->get_object() : none;
+}
+
+std::vector<std::string> strings_member(const boost::json::object& object, std::string_view name) {
+  std::vector<std::string> strings;
+  for (const boost::json::value& each : array_member(object, name))
+    if (each.is_string()) strings.emplace_back(each.get_string());
+  return strings;
+}
+
 const boost::json::value* find_member(const boost::json::object& object, std::string_view path) {
   const size_t dot = path.find('.');
   const boost::json::value* value = object.if_contains(path.substr(0, dot));
   if (value == nullptr || dot == std::string_view::npos) return value;
   return value->is_object() ? find_member(value->get_object(), path.substr(dot + 1)) : nullptr;
+}
+
+std::optional<boost::json::object> parse_json_object(std::string_view text) {
+  boost::json::error_code malformed;
+  boost::json::value value = boost::json::parse(text, malformed);
+  return value.is_object() ? std::optional(std::move(value.get_object())) : std::nullopt;
 }
 
 }  // namespace asterism

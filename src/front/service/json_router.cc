@@ -5,6 +5,7 @@
 #include <boost/json/serialize.hpp>
 
 #include "engine/base/utf8.h"
+#include "front/http/json_members.h"
 
 namespace asterism {
 
@@ -19,10 +20,7 @@ static bool has_json_type(const json::value& value, JsonMember::Type type) {
   return true;
 }
 
-std::string JsonCall::text(std::string_view name) const {
-  const json::value* value = body.if_contains(name);
-  return value != nullptr && value->is_string() ? std::string(value->get_string()) : std::string();
-}
+std::string JsonCall::text(std::string_view name) const { return exact_text_member(body, name); }
 
 std::vector<std::string> JsonCall::texts(std::string_view name) const {
   std::vector<std::string> all;

@@ -1,9 +1,8 @@
 #include "services/content/cli/ipfs_client.h"
 
-#include <boost/json/parse.hpp>
-
 #include "front/command/ask_nodes.h"
 #include "front/command/output.h"
+#include "front/http/json_members.h"
 
 namespace asterism {
 
@@ -13,9 +12,8 @@ namespace {
 constexpr Duration ipfs_silence_limit = 10min, ipfs_probe_limit = 3s;
 
 std::unexpected<Error> ipfs_refusal(BytesView answer) {
-  boost::json::error_code malformed;
-  const boost::json::value parsed = boost::json::parse(answer, malformed);
-  const std::string words = parsed.is_object() ? text_member(parsed.get_object(), "Message") : "";
+  const auto parsed = parse_json_object(answer);
+  const std::string words = parsed ? text_member(*parsed, "Message") : "";
   return fail(ErrorCode::invalid_argument, "{}", words.empty() ? without_line_end(answer) : words);
 }
 
@@ -111,10 +109,9 @@ Task<Status> IpfsClient::lines(IpfsCall call, std::function<void(const boost::js
     begun += piece;
     BytesView rest = begun;
     for (size_t end = rest.find('\n'); end != BytesView::npos; rest.remove_prefix(end + 1), end = rest.find('\n')) {
-      boost::json::error_code malformed;
-      const boost::json::value line = boost::json::parse(rest.substr(0, end), malformed);
-      if (!line.is_object()) return fail(ErrorCode::corrupt, "the node's answer is no JSON");
-      take(line.get_object());
+      const auto line = parse_json_object(rest.substr(0, end));
+      if (!line) return fail(ErrorCode::corrupt, "the node's answer is no JSON");
+      take(*line);
     }
     begun.erase(0, begun.size() - rest.size());
     return {};

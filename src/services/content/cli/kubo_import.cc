@@ -5,6 +5,7 @@
 #include "front/command/ask_nodes.h"
 #include "front/command/printable.h"
 #include "front/http/http_client.h"
+#include "front/http/json_members.h"
 #include "services/content/identity/ipns_record.h"
 #include "services/content/identity/multiaddr.h"
 #include "services/content/ipld/multibase.h"
@@ -19,11 +20,7 @@ constexpr const char* kubos_own_key = "kubo";
 constexpr Duration kubo_answer_limit = 10min;
 constexpr size_t kubo_answer_bytes_max = 512 << 20;
 
-json::object object_of(BytesView text) {
-  json::error_code malformed;
-  json::value value = json::parse(text, malformed);
-  return value.is_object() ? std::move(value.get_object()) : json::object();
-}
+json::object object_of(BytesView text) { return parse_json_object(text).value_or(json::object()); }
 
 class KuboImport {
  public:

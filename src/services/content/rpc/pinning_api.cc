@@ -3,6 +3,7 @@
 #include <charconv>
 
 #include "engine/base/utf8.h"
+#include "front/http/json_members.h"
 #include "services/content/identity/ipns_record.h"
 #include "services/content/rpc/reply.h"
 #include "services/content/settings.h"
@@ -23,11 +24,7 @@ bool may_see(const Caller& caller, const proto::PinRequest& request) {
   return request.owner() == caller.owner() || caller.check_pins(Permission::drop);
 }
 
-json::object object_in(std::string_view text) {
-  json::error_code malformed;
-  json::value value = json::parse(text, malformed);
-  return value.is_object() ? std::move(value.get_object()) : json::object();
-}
+json::object object_in(std::string_view text) { return parse_json_object(text).value_or(json::object()); }
 
 Task<Result<proto::PinRequest>> read_pin_object(HttpExchange& exchange, std::string owner) {
   Bytes body;

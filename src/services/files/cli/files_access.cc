@@ -4,6 +4,7 @@
 
 #include "front/command/ask_nodes.h"
 #include "front/command/open_cluster.h"
+#include "front/http/json_members.h"
 #include "services/files/files.h"
 
 namespace asterism {
@@ -43,9 +44,8 @@ static ErrorCode code_of(int status, std::string_view exception, std::string_vie
 
 Status check_answer(int status, BytesView body) {
   if (status / 100 == 2) return {};
-  json::error_code error;
-  const json::value said = json::parse(body, error);
-  const json::value* exception = said.is_object() ? find_member(said.get_object(), "RemoteException") : nullptr;
+  const auto said = parse_json_object(body);
+  const json::value* exception = said ? find_member(*said, "RemoteException") : nullptr;
   if (exception == nullptr || !exception->is_object())
     return fail(ErrorCode::io, "the node answered with HTTP status {}", status);
   const std::string message = text_member(exception->get_object(), "message");

@@ -5,6 +5,7 @@
 #include "engine/base/ascii.h"
 #include "front/command/ask_nodes.h"
 #include "front/command/output.h"
+#include "front/http/json_members.h"
 #include "services/files/cli/operands.h"
 #include "services/files/names.h"
 
@@ -124,10 +125,9 @@ Task<Result<json::object>> RemoteFiles::call(HttpMethod method, std::string oper
   CO_TRY(const Bytes body, co_await read_all(*exchange));
   CO_TRY_STATUS(check_answer(head.status, body));
   if (body.empty()) co_return json::object();
-  json::error_code error;
-  json::value answer = json::parse(body, error);
-  if (!answer.is_object()) co_return fail(ErrorCode::corrupt, "the node answered something else than JSON");
-  co_return std::move(answer.get_object());
+  auto answer = parse_json_object(body);
+  if (!answer) co_return fail(ErrorCode::corrupt, "the node answered something else than JSON");
+  co_return std::move(*answer);
 }
 
 Task<Result<RemoteFile>> RemoteFiles::find(std::string path) {
@@ -149,8 +149,7 @@ Task<Result<std::vector<RemoteFile>>> RemoteFiles::list(std::string directory) {
       co_return fail(ErrorCode::corrupt, "the node answered something else");
     for (const json::value& each : statuses->get_array()) {
       if (!each.is_object()) continue;
-      const json::value* name = each.get_object().if_contains("pathSuffix");
-      after = name != nullptr && name->is_string() ? std::string(name->get_string()) : "";
+      after = exact_text_member(each.get_object(), "pathSuffix");
       files.push_back(
           {after.empty() ? directory : (directory == "/" ? "" : directory) + "/" + after, each.get_object()});
     }
@@ -176,8 +175,7 @@ Task<Status> RemoteFiles::walk(RemoteFile top, std::function<void(const RemoteFi
 Task<Result<bool>> RemoteFiles::remove(std::string path, bool recursive) {
   CO_TRY(const json::object answer,
          co_await call(HttpMethod::delete_, "DELETE", std::move(path), {{"recursive", recursive ? "true" : "false"}}));
-  const json::value* removed = answer.if_contains("boolean");
-  co_return removed != nullptr && removed->is_bool() && removed->get_bool();
+  co_return flag_member(answer, "boolean");
 }
 
 Task<Result<RemoteFiles::Source>> RemoteFiles::open_source(std::string path, uint64_t offset) {

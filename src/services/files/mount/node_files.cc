@@ -5,6 +5,7 @@
 #include "engine/runtime/io.h"
 #include "engine/runtime/timeout.h"
 #include "front/command/ask_nodes.h"
+#include "front/http/json_members.h"
 
 namespace asterism {
 
@@ -144,10 +145,9 @@ Task<Result<Bytes>> NodeFiles::call(Call call) {
 Task<Result<json::object>> NodeFiles::ask(Call asked) {
   CO_TRY(const Bytes bytes, co_await call(std::move(asked)));
   if (bytes.empty()) co_return json::object();
-  json::error_code error;
-  json::value answer = json::parse(bytes, error);
-  if (!answer.is_object()) co_return strange();
-  co_return std::move(answer.get_object());
+  auto answer = parse_json_object(bytes);
+  if (!answer) co_return strange();
+  co_return std::move(*answer);
 }
 
 Task<Result<Names::Entry>> NodeFiles::entry(Call asked) {

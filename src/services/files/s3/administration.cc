@@ -6,6 +6,7 @@
 #include "engine/base/utf8.h"
 #include "engine/runtime/compute.h"
 #include "front/access/chosen_secret.h"
+#include "front/http/json_members.h"
 #include "services/files/minio/named_policies.h"
 #include "services/files/minio/sealed_body.h"
 #include "services/files/s3/bodies.h"
@@ -45,10 +46,9 @@ Task<Checked<json::object>> receive_sealed(Call& call) {
   if (!key) co_return access_denied();
   auto open = [body = std::move(body), secret = key->secret] { return minio::open_sealed_body(body, secret); };
   CO_TRY(const Bytes text, co_await run_computation(call.context.compute, 200ms, std::move(open)));
-  json::error_code error;
-  json::value parsed = json::parse(text, error);
-  if (error || !parsed.is_object()) co_return invalid_argument("The body is no object of JSON.");
-  co_return std::move(parsed.get_object());
+  auto parsed = parse_json_object(text);
+  if (!parsed) co_return invalid_argument("The body is no object of JSON.");
+  co_return std::move(*parsed);
 }
 
 /// No password fits it. Its keys derive from the sender's password, since the node's random numbers are no secret.

@@ -1,11 +1,11 @@
 #include "services/log/registry/api.h"
 
-#include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
 
 #include "engine/base/ascii.h"
 #include "engine/base/parse_as.h"
 #include "engine/base/utf8.h"
+#include "front/http/json_members.h"
 #include "services/log/registry/subjects.h"
 
 namespace asterism::log::registry {
@@ -145,10 +145,9 @@ class RestCall {
   }
 
   Outcome<void> read_body() {
-    json::error_code error;
-    json::value body = json::parse(call_.body(), error);
-    if (!body.is_object()) return refuse(Code::bad_request, "The body is no JSON object");
-    body_ = std::move(body.get_object());
+    auto body = parse_json_object(call_.body());
+    if (!body) return refuse(Code::bad_request, "The body is no JSON object");
+    body_ = std::move(*body);
     return {};
   }
 

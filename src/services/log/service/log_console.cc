@@ -4,6 +4,7 @@
 
 #include "engine/base/base64.h"
 #include "engine/base/utf8.h"
+#include "front/http/json_members.h"
 
 namespace asterism::log {
 
@@ -164,10 +165,9 @@ Task<Result<json::object>> LogConsole::records(const JsonCall& call) {
   const auto told = co_await log_.context().member.rpc.call(leader, log_records, std::move(request),
                                                             log_.context().executor.now() + records_limit);
   if (!told) co_return fail(told.error());
-  json::error_code bad;
-  json::value page = json::parse(*told, bad);
-  if (bad || !page.is_object()) co_return fail(ErrorCode::corrupt, "a malformed page of records");
-  co_return std::move(page.get_object());
+  auto page = parse_json_object(*told);
+  if (!page) co_return fail(ErrorCode::corrupt, "a malformed page of records");
+  co_return std::move(*page);
 }
 
 /// An offset outside the partition stands for its start or its end.

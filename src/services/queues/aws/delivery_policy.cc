@@ -5,6 +5,7 @@
 #include <cmath>
 
 #include "engine/base/ascii.h"
+#include "front/http/json_members.h"
 #include "services/queues/aws/wire.h"
 
 namespace asterism::queues::aws {
@@ -15,11 +16,7 @@ constexpr int64_t retries_max = 100, retry_delay_seconds_max = 3600;
 constexpr size_t content_type_bytes_max = 255;
 constexpr std::string_view backoff_functions[] = {"linear", "arithmetic", "geometric", "exponential"};
 
-json::object policy_document(BytesView text) {
-  boost::system::error_code error;
-  const json::value document = json::parse(text, error);
-  return document.is_object() ? document.get_object() : json::object();
-}
+json::object policy_document(BytesView text) { return parse_json_object(text).value_or(json::object()); }
 
 Status read_bounded(const json::object& part, std::string_view name, int64_t least, int64_t most, int64_t& into) {
   const json::value* given = part.if_contains(name);

@@ -4,6 +4,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/digest.h"
+#include "front/http/json_members.h"
 #include "front/service/secret_random.h"
 #include "services/queues/aws/allowed_hosts.h"
 #include "services/queues/aws/delivery_policy.h"
@@ -120,10 +121,9 @@ std::vector<const Binding*> http_subscriptions(const Topology& topology) {
 }
 
 Bytes dead_letter_queue_in(const FieldTable& arguments) {
-  boost::system::error_code error;
-  const json::value policy = json::parse(sns_attribute(arguments, "RedrivePolicy"), error);
-  if (!policy.is_object()) return {};
-  const BytesView arn = Parameters(policy.get_object()).text("deadLetterTargetArn").value_or("");
+  const auto policy = parse_json_object(sns_attribute(arguments, "RedrivePolicy"));
+  if (!policy) return {};
+  const BytesView arn = Parameters(*policy).text("deadLetterTargetArn").value_or("");
   return Bytes(name_in_arn("sqs", arn).value_or(""));
 }
 

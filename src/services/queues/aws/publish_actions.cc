@@ -4,6 +4,7 @@
 #include "engine/base/base64.h"
 #include "engine/base/utf8.h"
 #include "engine/runtime/slices.h"
+#include "front/http/json_members.h"
 #include "services/queues/aws/envelope.h"
 #include "services/queues/aws/filter_policy.h"
 #include "services/queues/aws/http_subscriptions.h"
@@ -46,10 +47,9 @@ Checked<void> read_texts(const Parameters& entry, Notification& notification) {
   if (message.empty()) return invalid_parameter("Empty message");
   notification.text = message;
   if (entry.text("MessageStructure") != "json") return {};
-  boost::system::error_code error;
-  const json::value by_protocol = json::parse(message, error);
-  if (!by_protocol.is_object()) return invalid_parameter("Message Structure - JSON message body failed to parse");
-  const Parameters texts(by_protocol.get_object());
+  const auto by_protocol = parse_json_object(message);
+  if (!by_protocol) return invalid_parameter("Message Structure - JSON message body failed to parse");
+  const Parameters texts(*by_protocol);
   if (!texts.text("default")) return invalid_parameter("Message Structure - No default entry in JSON message body");
   notification.text = *texts.text("default");
   for (const BytesView protocol : {"sqs", "http", "https"})

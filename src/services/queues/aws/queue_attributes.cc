@@ -5,6 +5,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/parse_as.h"
+#include "front/http/json_members.h"
 #include "services/queues/store/policy.h"
 #include "services/queues/store/records.h"
 
@@ -71,19 +72,13 @@ const Setting* setting_named(BytesView name) {
 
 Bytes argument_for(BytesView attribute) { return Bytes(sqs_argument_prefix).append(attribute); }
 
-std::optional<json::object> document_in(BytesView text) {
-  boost::system::error_code error;
-  json::value parsed = json::parse(text, error);
-  return parsed.is_object() ? std::optional(std::move(parsed.as_object())) : std::nullopt;
-}
-
 /// Returns it as AWS does, with a number for the count.
 Checked<Bytes> check_redrive_policy(BytesView text, BytesView queue) {
   const auto refuse = [&](std::string_view why) {
     return fault("InvalidParameterValueException", "Value {} for parameter RedrivePolicy is invalid. Reason: {}.", text,
                  why);
   };
-  const std::optional<json::object> policy = document_in(text);
+  const std::optional<json::object> policy = parse_json_object(text);
   if (!policy) return refuse("Redrive policy is not a valid JSON map");
   const Parameters members(*policy);
   for (const BytesView name : {"deadLetterTargetArn", "maxReceiveCount"})
@@ -156,7 +151,7 @@ std::optional<Redrive> QueueAttributes::redrive() const {
 
 /// `policy` is checked.
 void QueueAttributes::put_redrive(BytesView policy) {
-  const json::object document = document_in(policy).value_or(json::object());
+  const json::object document = parse_json_object(policy).value_or(json::object());
   const Parameters members(document);
   BytesView target = name_in_arn("sqs", members.text("deadLetterTargetArn").value_or("")).value_or("");
   // Its messages would circle without being received.
@@ -166,7 +161,7 @@ void QueueAttributes::put_redrive(BytesView policy) {
 }
 
 bool QueueAttributes::allows_source(BytesView queue) const {
-  const json::object policy = document_in(text("RedriveAllowPolicy")).value_or(json::object());
+  const json::object policy = parse_json_object(text("RedriveAllowPolicy")).value_or(json::object());
   const Parameters members(policy);
   if (members.text("redrivePermission").value_or("allowAll") == "allowAll") return true;
   return std::ranges::any_of(members.texts("sourceQueueArns"),
@@ -218,7 +213,7 @@ Checked<Bytes> QueueAttributes::check(BytesView name, BytesView value, bool crea
     case Setting::Type::document: {
       if (value.empty()) return Bytes();
       if (name == "RedrivePolicy") return check_redrive_policy(value, queue_);
-      const std::optional<json::object> document = document_in(value);
+      const std::optional<json::object> document = parse_json_object(value);
       if (!document || (name == "RedriveAllowPolicy" && !is_allow_policy(*document))) return invalid();
       return json::serialize(*document);
     }

@@ -3,6 +3,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/utf8.h"
+#include "front/http/json_members.h"
 #include "services/queues/aws/filter_policy.h"
 #include "services/queues/aws/http_subscriptions.h"
 #include "services/queues/aws/topics.h"
@@ -51,11 +52,9 @@ Checked<void> set_subscription_attributes(FieldTable& arguments,
   for (const auto& [name, value] : given)
     if (const Status set = set_subscription_attribute(arguments, name, value); !set)
       return invalid_parameter("{}{}", context, set.error().message);
-  boost::system::error_code error;
-  const json::value policy = json::parse(sns_attribute(arguments, "FilterPolicy"), error);
-  if (!policy.is_object()) return {};
-  const Status valid =
-      check_filter_policy(policy.get_object(), sns_attribute(arguments, "FilterPolicyScope") == "MessageBody");
+  const auto policy = parse_json_object(sns_attribute(arguments, "FilterPolicy"));
+  if (!policy) return {};
+  const Status valid = check_filter_policy(*policy, sns_attribute(arguments, "FilterPolicyScope") == "MessageBody");
   if (valid) return {};
   return invalid_parameter("{}{}{}", context,
                            valid.error().code == ErrorCode::unsupported ? "" : "FilterPolicy: ", valid.error().message);

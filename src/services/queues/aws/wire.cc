@@ -8,6 +8,7 @@
 #include "engine/base/parse_as.h"
 #include "engine/base/utf8.h"
 #include "engine/base/work.h"
+#include "front/http/json_members.h"
 #include "services/queues/errors.h"
 
 namespace asterism::queues::aws {
@@ -313,11 +314,7 @@ std::vector<Parameters> Parameters::entries(std::string_view name) const {
   return all;
 }
 
-const json::object& Parameters::map(std::string_view name) const {
-  static const json::object none;
-  const json::value* value = object_->if_contains(name);
-  return value != nullptr && value->is_object() ? value->get_object() : none;
-}
+const json::object& Parameters::map(std::string_view name) const { return object_member(*object_, name); }
 
 std::vector<std::pair<BytesView, BytesView>> Parameters::pairs(std::string_view name) const {
   std::vector<std::pair<BytesView, BytesView>> all;

@@ -97,12 +97,6 @@ SqlResult<std::string> path_within(std::string_view folder, std::string_view loc
                    location_of(folder));
 }
 
-const json::object& object_member(const json::object& object, std::string_view name) {
-  static const json::object none;
-  const json::value* value = object.if_contains(name);
-  return value != nullptr && value->is_object() ? value->get_object() : none;
-}
-
 std::vector<const json::object*> objects_member(const json::object& object, std::string_view name) {
   std::vector<const json::object*> objects;
   for (const json::value& item : array_member(object, name))

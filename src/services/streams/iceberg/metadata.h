@@ -36,7 +36,6 @@ std::string location_of(std::string_view path);
 /// The inverse, for a location below the folder. Errors: feature_not_supported.
 SqlResult<std::string> path_within(std::string_view folder, std::string_view location);
 
-const json::object& object_member(const json::object& object, std::string_view name);
 /// The objects among the items of an array.
 std::vector<const json::object*> objects_member(const json::object& object, std::string_view name);
 /// The item of an array whose member `key` is `id`. Null if there is none.

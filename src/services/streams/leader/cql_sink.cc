@@ -7,6 +7,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/utf8.h"
+#include "front/http/json_members.h"
 #include "services/streams/source/sink_fit.h"
 #include "services/streams/types/array.h"
 
@@ -22,12 +23,11 @@ Result<TableAccess::Statement> cql_for(const proto::Definition& view, const prot
   if (record.has_value())
     return TableAccess::Statement{.text = fmt::format("INSERT INTO {} JSON ? USING TIMESTAMP ?", table),
                                   .values = {record.value(), std::to_string(time_us)}};
-  boost::json::error_code error;
-  const boost::json::value key = boost::json::parse(record.key(), error);
-  if (error || !key.is_object()) return fail(ErrorCode::corrupt, "a key in the outbox is malformed");
+  const auto key = parse_json_object(record.key());
+  if (!key) return fail(ErrorCode::corrupt, "a key in the outbox is malformed");
   TableAccess::Statement removal{.text = fmt::format("DELETE FROM {} USING TIMESTAMP ?", table),
                                  .values = {std::to_string(time_us)}};
-  for (const auto& [name, value] : key.get_object()) {
+  for (const auto& [name, value] : *key) {
     // Unquoted, as the names in INSERT JSON are. CREATE has checked their characters.
     removal.text +=
         fmt::format(" {} {} = fromJson(?)", removal.values.size() == 1 ? "WHERE" : "AND", std::string_view(name));

@@ -2,6 +2,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/contains.h"
+#include "front/http/json_members.h"
 #include "services/streams/iceberg/columns.h"
 #include "services/streams/iceberg/features.h"
 #include "services/streams/iceberg/updates.h"
@@ -66,11 +67,7 @@ Task<RestAnswer> get_config(RestCall& call) {
 
 // Namespaces.
 
-json::object parsed_properties(std::string_view text) {
-  json::error_code error;
-  json::value parsed = json::parse(text, error);
-  return parsed.is_object() ? std::move(parsed.get_object()) : json::object();
-}
+json::object parsed_properties(std::string_view text) { return parse_json_object(text).value_or(json::object()); }
 
 SqlResult<std::string> stored_properties(const json::object& properties) {
   std::string text = properties.empty() ? "" : json::serialize(properties);

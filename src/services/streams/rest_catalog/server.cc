@@ -4,6 +4,7 @@
 
 #include "engine/base/utf8.h"
 #include "front/access/over_limit.h"
+#include "front/http/json_members.h"
 #include "services/streams/rest_catalog/calls.h"
 
 namespace asterism::streams::iceberg {
@@ -55,9 +56,8 @@ bool matches_endpoint(std::string_view endpoint, RestCall& call) {
 Task<RestAnswer> run_rest_operation(const RestOperation& operation, RestCall& call) {
   if (call.request.method == HttpMethod::post) {
     auto job = [text = call.request.body]() -> RestAnswer {
-      json::error_code error;
-      json::value parsed = json::parse(text, error);
-      if (parsed.is_object()) return std::move(parsed.get_object());
+      auto parsed = parse_json_object(text);
+      if (parsed) return std::move(*parsed);
       return sql_error(sqlstate::invalid_parameter_value, "the request is no JSON object of at most 32 levels");
     };
     CO_TRY(call.body, co_await call.compute(std::move(job)));

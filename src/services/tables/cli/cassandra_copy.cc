@@ -10,6 +10,7 @@
 #include "front/command/output.h"
 #include "front/command/printable.h"
 #include "front/command/progress_bar.h"
+#include "front/http/json_members.h"
 #include "front/shards/shard_service.h"
 #include "services/tables/cli/copied_rows.h"
 #include "services/tables/cli/copied_schema.h"
@@ -177,10 +178,9 @@ class CassandraCopy {
       return fail(ErrorCode::already_exists, "an import has not ended: go on with --resume, or remove {}",
                   copy_progress_file);
     TRY(const Bytes text, read_file(copy_progress_file, 64 << 20));
-    boost::json::error_code malformed;
-    const boost::json::value saved = boost::json::parse(text, malformed);
-    if (!saved.is_object()) return fail(ErrorCode::corrupt, "{} is damaged: remove it", copy_progress_file);
-    progress_ = saved.get_object();
+    const auto saved = parse_json_object(text);
+    if (!saved) return fail(ErrorCode::corrupt, "{} is damaged: remove it", copy_progress_file);
+    progress_ = *saved;
     return {};
   }
 

@@ -10,6 +10,7 @@
 #include "front/command/busiest.h"
 #include "front/command/machine_answers.h"
 #include "front/command/output.h"
+#include "front/http/json_members.h"
 #include "services/tables/cli/commands.h"
 
 namespace asterism {
@@ -96,8 +97,7 @@ ShardRow row_of(const Shards& shards, const boost::json::object& object) {
   if (const boost::json::value* move = object.if_contains("move"); move && move->is_object()) {
     row.target = names_member(shards, move->get_object(), "target");
     row.caught_up = names_member(shards, move->get_object(), "caught_up");
-    const boost::json::value* settling = move->get_object().if_contains("settling");
-    row.settling = settling && settling->is_bool() && settling->get_bool();
+    row.settling = flag_member(move->get_object(), "settling");
   }
   return row;
 }

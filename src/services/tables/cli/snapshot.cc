@@ -9,6 +9,7 @@
 #include "front/command/backup_nodes.h"
 #include "front/command/output.h"
 #include "front/command/progress_bar.h"
+#include "front/http/json_members.h"
 #include "services/tables/cli/commands.h"
 #include "services/tables/cli/cql_access.h"
 #include "services/tables/service/snapshots.h"
@@ -59,10 +60,9 @@ Result<boost::json::object> ask(const SnapshotOptions& options, const char* targ
   const std::string body = boost::json::serialize(boost::json::object{{"name", options.name}});
   auto answer = run_task(core, nodes->post_to_any(target, body, limit));
   if (!*answer) return fail(answer->error());
-  boost::json::error_code bad;
-  boost::json::value value = boost::json::parse(**answer, bad);
-  if (bad || !value.is_object()) return fail(ErrorCode::corrupt, "the node's answer is no JSON object");
-  return std::move(value.get_object());
+  auto value = parse_json_object(**answer);
+  if (!value) return fail(ErrorCode::corrupt, "the node's answer is no JSON object");
+  return std::move(*value);
 }
 
 std::vector<MachinePart> parts_by_machine(const boost::json::object& made) {

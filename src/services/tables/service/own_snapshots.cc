@@ -3,6 +3,7 @@
 #include <boost/json.hpp>
 
 #include "engine/runtime/io.h"
+#include "front/http/json_members.h"
 #include "front/service/request_parts.h"
 #include "services/tables/service/snapshots.h"
 
@@ -42,10 +43,9 @@ Task<Result<LeftOut>> find_left_out(Disk& disk, const NodeConfig& config) {
 }  // namespace
 
 Task<Result<Bytes>> Snapshots::serve(RpcRequest request) {
-  boost::json::error_code bad;
-  const boost::json::value value = boost::json::parse(request.payload, bad);
-  if (bad || !value.is_object()) co_return fail(ErrorCode::corrupt, "a request for a snapshot is malformed");
-  CO_TRY(const boost::json::object answer, co_await carry_out(value.get_object(), request.deadline));
+  const auto value = parse_json_object(request.payload);
+  if (!value) co_return fail(ErrorCode::corrupt, "a request for a snapshot is malformed");
+  CO_TRY(const boost::json::object answer, co_await carry_out(*value, request.deadline));
   co_return boost::json::serialize(answer);
 }
 
@@ -82,9 +82,7 @@ Task<Result<boost::json::object>> Snapshots::take(const boost::json::object& req
   manifest.cluster = config_.cluster_name;
   manifest.node = config_.name;
   manifest.taken_us = integer_member(request, "taken_us");
-  if (const boost::json::value* nodes = request.if_contains("nodes"); nodes != nullptr && nodes->is_array())
-    for (const boost::json::value& node : nodes->get_array())
-      if (node.is_string()) manifest.nodes.emplace_back(node.get_string());
+  manifest.nodes = strings_member(request, "nodes");
   CO_TRY_STATUS(co_await metadata_.applied(static_cast<uint64_t>(integer_member(request, "applied")), deadline));
   CO_TRY(const bool exists, co_await there(manifest_of(manifest.name)));
   if (exists)

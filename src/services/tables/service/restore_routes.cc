@@ -6,6 +6,7 @@
 
 #include "engine/base/hash.h"
 #include "engine/runtime/task_group.h"
+#include "front/http/json_members.h"
 #include "front/service/request_parts.h"
 #include "front/shards/shard_service.h"
 
@@ -17,9 +18,8 @@ constexpr Duration write_limit = 10s;
 constexpr size_t mutations_in_turn = 256;
 
 Result<std::string> name_in(const HttpRequest& request) {
-  boost::json::error_code bad;
-  const boost::json::value body = boost::json::parse(request.body, bad);
-  const boost::json::value* name = !bad && body.is_object() ? body.get_object().if_contains("name") : nullptr;
+  const auto body = parse_json_object(request.body);
+  const boost::json::value* name = body ? body->if_contains("name") : nullptr;
   if (name == nullptr || !name->is_string()) return fail(ErrorCode::corrupt, "the request must have a text name");
   return std::string(name->get_string());
 }

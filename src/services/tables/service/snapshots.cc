@@ -5,6 +5,7 @@
 #include <boost/json.hpp>
 
 #include "engine/runtime/task_group.h"
+#include "front/http/json_members.h"
 #include "front/service/request_parts.h"
 
 namespace asterism {
@@ -78,12 +79,11 @@ Task<void> Snapshots::ask(Asked& asked, Bytes request, Instant deadline) {
     asked.answer = fail(reply.error());
     co_return;
   }
-  boost::json::error_code bad;
-  boost::json::value value = boost::json::parse(*reply, bad);
-  if (bad || !value.is_object())
+  auto value = parse_json_object(*reply);
+  if (!value)
     asked.answer = fail(ErrorCode::corrupt, "its answer is malformed");
   else
-    asked.answer = std::move(value.get_object());
+    asked.answer = std::move(*value);
 }
 
 /// A node that is found down meanwhile is waited for no more.
@@ -221,9 +221,7 @@ Task<Result<boost::json::object>> Snapshots::list() {
       down.push_back(cluster_.name_of(asked.node));
       continue;
     }
-    const boost::json::value* own = asked.answer->if_contains("snapshots");
-    if (own == nullptr || !own->is_array()) continue;
-    for (const boost::json::value& value : own->get_array()) {
+    for (const boost::json::value& value : array_member(*asked.answer, "snapshots")) {
       if (!value.is_object()) continue;
       const boost::json::object& each = value.get_object();
       Found& of = found[exact_text_member(each, "name")];
