@@ -11,7 +11,7 @@ namespace {
 
 const std::string* find_named(const HttpHeaders& headers, std::string_view name) {
   for (const auto& [key, value] : headers)
-    if (std::ranges::equal(key, name, {}, to_lower, to_lower)) return &value;
+    if (equals_folded(key, name)) return &value;
   return nullptr;
 }
 
@@ -86,7 +86,7 @@ bool is_same_origin(const HttpRequest& request) {
   if (!host) return !request.header("Origin");
   const std::string_view name = std::string_view(*host).substr(0, host->rfind(':'));
   const bool address = host->starts_with('[') || (!name.empty() && name.find_first_not_of("0123456789.") == name.npos);
-  const auto is_name = [&](const std::string& own) { return std::ranges::equal(name, own, {}, to_lower, to_lower); };
+  const auto is_name = [&](const std::string& own) { return equals_folded(name, own); };
   if (!address && name != "localhost" && std::ranges::none_of(own_host_names(), is_name)) return false;
   const std::string* origin = request.header("Origin");
   return !origin || *origin == "http://" + *host || *origin == "https://" + *host;

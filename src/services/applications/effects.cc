@@ -210,8 +210,7 @@ bool is_allowed_host(std::string_view allowed, std::string_view host) {
 }
 
 Result<std::string> other_method_of(std::string_view given) {
-  std::string name;
-  for (const char c : given) name += c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
+  std::string name = in_capitals(given);
   const auto allowed = [](char c) { return (c >= 'A' && c <= 'Z') || c == '-'; };
   if (!name.empty() && name.size() <= method_bytes_max && std::ranges::all_of(name, allowed)) return name;
   return fail(ErrorCode::invalid_argument, "a method is a word such as GET or PATCH");

@@ -4,6 +4,8 @@
 #include <charconv>
 #include <optional>
 
+#include "engine/base/ascii.h"
+
 namespace asterism::log {
 
 namespace {
@@ -42,14 +44,8 @@ int64_t whole_number_in(std::string_view text) {
   return std::from_chars(text.begin(), text.end(), number).ptr == text.end() ? number : 0;
 }
 
-std::string in_lower_case(std::string text) {
-  for (char& letter : text)
-    if (letter >= 'A' && letter <= 'Z') letter = static_cast<char>(letter - 'A' + 'a');
-  return text;
-}
-
 std::string word_of_group(const SettingValues& values, std::string_view name) {
-  return in_lower_case(find_group_setting(name)->value_in(values));
+  return folded(find_group_setting(name)->value_in(values));
 }
 
 int64_t number_of_group(const SettingValues& values, std::string_view name) {
@@ -79,7 +75,7 @@ std::optional<int64_t> reset_age_ms_in(std::string_view text) {
 }
 
 Status check_group_setting(const SettingKind& kind, const std::string& value) {
-  const std::string word = value.size() <= setting_bytes_max ? in_lower_case(value) : "";
+  const std::string word = value.size() <= setting_bytes_max ? folded(value) : "";
   if (kind.name == reset_setting) {
     if (word == "latest" || word == "earliest" || reset_age_ms_in(word)) return {};
     return fail(ErrorCode::invalid_argument, "{} may be latest, earliest or by_duration:PnDTnHnMn.nS", kind.name);

@@ -87,9 +87,8 @@ std::span<const ChecksumNames> all_checksums() { return checksum_names; }
 const ChecksumNames& names_of(ChecksumKind kind) { return checksum_names[static_cast<size_t>(kind) - 1]; }
 
 std::optional<ChecksumKind> find_checksum(std::string_view name) {
-  const auto is = [&](std::string_view known) { return std::ranges::equal(name, known, {}, to_lower, to_lower); };
   for (const ChecksumNames& each : checksum_names)
-    if (is(each.name) || is(each.header)) return each.kind;
+    if (equals_folded(name, each.name) || equals_folded(name, each.header)) return each.kind;
   return std::nullopt;
 }
 

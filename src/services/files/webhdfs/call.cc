@@ -6,6 +6,7 @@
 #include <boost/json/serialize.hpp>
 #include <ranges>
 
+#include "engine/base/ascii.h"
 #include "engine/base/base64.h"
 #include "engine/base/parse_as.h"
 #include "engine/base/utf8.h"
@@ -43,14 +44,6 @@ constexpr std::string_view parameter_names =
     " snapshotname oldsnapshotname snapshotdiffstartpath snapshotdiffindex allusers"
     " data request keep ranges append type target device modificationtimeus accesstimeus hold _ tempdir permissions ";
 
-std::string changed(std::string text, char first, char last, int by) {
-  for (char& c : text)
-    if (c >= first && c <= last) c = static_cast<char>(c + by);
-  return text;
-}
-std::string to_lower(std::string text) { return changed(std::move(text), 'A', 'Z', 'a' - 'A'); }
-std::string to_upper(std::string text) { return changed(std::move(text), 'a', 'z', 'A' - 'a'); }
-
 template <class T>
 Result<T> parse_number(const std::string& name, const std::string& text, int base, T otherwise, T max) {
   if (text.empty()) return otherwise;
@@ -77,7 +70,7 @@ const std::string& Call::text(const std::string& name) const {
 }
 
 Result<bool> Call::flag(const std::string& name, bool otherwise) const {
-  const std::string value = to_lower(text(name));
+  const std::string value = folded(text(name));
   if (value.empty()) return otherwise;
   if (value != "true" && value != "false") return invalid_parameter(name, "it is neither true nor false");
   return value == "true";
@@ -95,7 +88,7 @@ Result<std::set<std::string>> Call::words(const std::string& name,
                                           std::initializer_list<std::string_view> known) const {
   std::set<std::string> found;
   for (const auto part : std::views::split(text(name), ',')) {
-    std::string word = to_upper({part.begin(), part.end()});
+    std::string word = in_capitals({part.begin(), part.end()});
     if (std::ranges::find(known, word) == known.end())
       return invalid_parameter(name, fmt::format("'{}' is none of {}", to_utf8(word), fmt::join(known, ", ")));
     found.insert(std::move(word));
@@ -159,12 +152,12 @@ Call parse_call(const HttpRequest& request) {
   Call call;
   call.method = request.method;
   for (const auto& [name, value] : request.query) {
-    call.parameters.try_emplace(to_lower(name), value);
-    if (to_lower(name) == "xattr.name" && !value.empty()) call.attribute_names.push_back(value);
+    call.parameters.try_emplace(folded(name), value);
+    if (folded(name) == "xattr.name" && !value.empty()) call.attribute_names.push_back(value);
   }
   const std::string* agent = request.header("User-Agent");
   call.is_hadoop = agent != nullptr && agent->starts_with("Java/");
-  call.operation = to_upper(call.text("op"));
+  call.operation = in_capitals(call.text("op"));
   const std::string_view path = std::string_view(request.path).substr(std::min(root_path.size(), request.path.size()));
   for (const char c : path)
     if (c != '/' || !call.path.ends_with('/')) call.path += c;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <boost/json/serialize.hpp>
 
+#include "engine/base/ascii.h"
 #include "engine/base/utf8.h"
 #include "front/access/over_limit.h"
 #include "services/files/hdfs/semantics.h"
@@ -89,7 +90,7 @@ bool Server::is_read_by_own_name(const HttpRequest& request) const {
   if (host == nullptr || (request.method != HttpMethod::get && request.method != HttpMethod::head)) return false;
   if (origin != nullptr && *origin != "http://" + *host && *origin != "https://" + *host) return false;
   const auto is_host = [name = host->substr(0, host->rfind(':'))](const std::string& known) {
-    return std::ranges::equal(name, known, [](unsigned char a, unsigned char b) { return tolower(a) == tolower(b); });
+    return equals_folded(name, known);
   };
   for (const auto& [id, node] : context_.member.cluster.nodes()) {
     if (is_host(node.name)) return true;

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "engine/base/ascii.h"
+
 namespace asterism::bitcoin::zmtp {
 namespace {
 
@@ -42,18 +44,13 @@ Bytes ready_properties() {
   return properties;
 }
 
-bool is_same_name(std::string_view a, std::string_view b) {
-  const auto lower = [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; };
-  return std::ranges::equal(a, b, {}, lower, lower);
-}
-
 Status check_ready(BytesView properties) {
   ByteReader in(properties);
   BytesView type;
   while (!in.at_end()) {
     const BytesView name = in.raw(in.u8());
     const BytesView value = in.raw(in.u32_be());
-    if (is_same_name(name, "Socket-Type")) type = value;
+    if (equals_folded(name, "Socket-Type")) type = value;
   }
   if (in.failed()) return fail(ErrorCode::corrupt, "its properties cannot be read");
   if (type != "SUB" && type != "XSUB") return fail(ErrorCode::invalid_argument, "only subscribers are served");

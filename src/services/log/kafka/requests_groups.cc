@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <iterator>
 
+#include "engine/base/ascii.h"
 #include "engine/runtime/in_parallel.h"
 #include "services/log/kafka/broker.h"
 #include "services/log/kafka/commit_offsets.h"
@@ -37,9 +38,8 @@ std::expected<std::shared_ptr<Coordinator>, Error> coordinator_for(log::Partitio
 }
 
 bool contains(const std::vector<std::string>& wanted, std::string_view text) {
-  return wanted.empty() || std::ranges::any_of(wanted, [&](const std::string& each) {
-           return std::ranges::equal(each, text, [](char a, char b) { return std::tolower(a) == std::tolower(b); });
-         });
+  return wanted.empty() ||
+         std::ranges::any_of(wanted, [&](const std::string& each) { return equals_folded(each, text); });
 }
 
 /// The client must outlive it.

@@ -56,10 +56,7 @@ std::string lower_case(std::string_view text) {
 }
 
 std::string upper_case(std::string_view text) {
-  if (!is_all_ascii(text)) return mapped(text, upper_of);
-  std::string result(text);
-  for (char& c : result) c = c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
-  return result;
+  return is_all_ascii(text) ? in_capitals(text) : mapped(text, upper_of);
 }
 
 std::string title_case(std::string_view text) {

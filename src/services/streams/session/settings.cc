@@ -71,7 +71,7 @@ constexpr SettingRule setting_rules[] = {
 
 const SettingRule* rule_named(std::string_view name) {
   for (const SettingRule& rule : setting_rules)
-    if (std::ranges::equal(rule.name, name, {}, to_lower, to_lower)) return &rule;
+    if (equals_folded(rule.name, name)) return &rule;
   return nullptr;
 }
 

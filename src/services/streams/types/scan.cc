@@ -28,13 +28,6 @@ std::string_view without_white_space(std::string_view text) {
   return text;
 }
 
-bool equals_folded(std::string_view left, std::string_view right) {
-  if (left.size() != right.size()) return false;
-  for (size_t i = 0; i < left.size(); ++i)
-    if (to_lower(left[i]) != to_lower(right[i])) return false;
-  return true;
-}
-
 double fraction_of(std::string_view digits) {
   constexpr size_t digits_max = 18;  // more do not change a double
   int64_t numerator = 0;

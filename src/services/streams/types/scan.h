@@ -19,8 +19,6 @@ constexpr int hex_digit_value(char c) {
 }
 
 std::string_view without_white_space(std::string_view text);
-/// Ignores the case of ASCII's letters.
-bool equals_folded(std::string_view left, std::string_view right);
 
 /// Reads a text from the front. Each take_ function removes what it returns, which may be nothing.
 class Scanner {

@@ -35,12 +35,6 @@ const ZoneFile* zone_file_named(std::string_view name) {
   return nullptr;
 }
 
-std::string in_capitals(std::string_view text) {
-  std::string result(text);
-  for (char& c : result) c = c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
-  return result;
-}
-
 /// Takes all of "-2", "+02:30" or "2:30:15", and returns its seconds.
 std::optional<int64_t> take_posix_offset(Scanner& in) {
   const bool is_negative = in.take_sign();

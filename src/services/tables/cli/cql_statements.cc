@@ -4,6 +4,7 @@
 #include <array>
 #include <span>
 
+#include "engine/base/ascii.h"
 #include "services/tables/language/lexer.h"
 
 namespace asterism {
@@ -36,15 +37,8 @@ constexpr auto described = std::to_array<std::string_view>(
     {"CLUSTER", "FULL SCHEMA", "KEYSPACE", "KEYSPACES", "SCHEMA", "TABLE", "TABLES"});
 // clang-format on
 
-std::string upper(std::string_view text) {
-  std::string out(text);
-  for (char& c : out)
-    if (c >= 'a' && c <= 'z') c = static_cast<char>(c - 'a' + 'A');
-  return out;
-}
-
 bool same_word(const Token& token, std::string_view word) {
-  return token.kind == Token::Kind::word && upper(token.text) == word;
+  return token.kind == Token::Kind::word && in_capitals(token.text) == word;
 }
 
 /// The rest of the text belongs to something that is not finished yet.
@@ -60,13 +54,13 @@ bool ends_at_line(const Token& first, std::string_view statement) {
 /// Adds the words that begin with what is typed, in its case where they are keywords.
 class Candidates {
  public:
-  Candidates(Completion& out, std::string_view typed) : out_(out), typed_(typed), folded_(upper(typed)) {
+  Candidates(Completion& out, std::string_view typed) : out_(out), typed_(typed), folded_(in_capitals(typed)) {
     out_.replaces = typed.size();
   }
   void keywords(std::span<const std::string_view> words) {
     const bool lower = !typed_.empty() && typed_.back() >= 'a' && typed_.back() <= 'z';
     for (std::string_view word : words) {
-      if (!upper(word).starts_with(folded_)) continue;
+      if (!in_capitals(word).starts_with(folded_)) continue;
       std::string text(word);
       if (lower)
         for (char& c : text)
@@ -157,8 +151,8 @@ std::string shell_command(std::string_view statement) {
   Lexer lexer(statement);
   const Token first = lexer.next();
   if (first.kind != Token::Kind::word) return {};
-  std::string word = upper(first.text);
-  if (word == "SERIAL") word += " " + upper(lexer.next().text);
+  std::string word = in_capitals(first.text);
+  if (word == "SERIAL") word += " " + in_capitals(lexer.next().text);
   return std::ranges::find(commands, word) == commands.end() ? std::string() : word;
 }
 

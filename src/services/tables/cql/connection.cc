@@ -4,6 +4,7 @@
 #include <charconv>
 #include <utility>
 
+#include "engine/base/ascii.h"
 #include "engine/base/utf8.h"
 #include "engine/runtime/timeout.h"
 #include "services/tables/cql/system_tables.h"
@@ -55,10 +56,6 @@ std::optional<PlainCredentials> decode_plain(BytesView token) {
   // Acting as another user is not supported.
   if (name.empty() || (!acts_for.empty() && acts_for != name)) return std::nullopt;
   return PlainCredentials{std::string(name), std::string(token.substr(second + 1))};
-}
-
-bool equals_ignoring_case(BytesView a, BytesView b) {
-  return std::ranges::equal(a, b, [](char x, char y) { return (x | 0x20) == (y | 0x20); });
 }
 
 }  // namespace
@@ -245,8 +242,8 @@ void Connection::start_up(const wire::Startup& startup, int16_t stream) {
                       stream);
   auto compression = wire::Compression::none;
   if (auto name = startup.find("COMPRESSION"); name && !name->empty()) {
-    if (equals_ignoring_case(*name, "lz4")) compression = wire::Compression::lz4;
-    if (equals_ignoring_case(*name, "snappy")) compression = wire::Compression::snappy;
+    if (equals_folded(*name, "lz4")) compression = wire::Compression::lz4;
+    if (equals_folded(*name, "snappy")) compression = wire::Compression::snappy;
     if (compression == wire::Compression::none)
       return send_error(CqlErrorCode::protocol_error, fmt::format("Unknown compression algorithm: {}", *name), stream);
     if (compression == wire::Compression::snappy && version_ == wire::Version::v5)

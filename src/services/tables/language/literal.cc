@@ -4,6 +4,7 @@
 #include <bit>
 #include <charconv>
 
+#include "engine/base/ascii.h"
 #include "engine/base/calendar.h"
 #include "engine/base/work.h"
 #include "services/tables/language/duration.h"
@@ -213,10 +214,8 @@ Result<Bytes> checked(const DataType& type, std::string_view text) {
 }
 
 Result<Bytes> boolean(std::string_view text) {
-  std::string folded(text);
-  std::transform(folded.begin(), folded.end(), folded.begin(), [](unsigned char c) { return std::tolower(c); });
-  if (folded == "true") return Bytes(1, '\1');
-  if (folded == "false") return Bytes(1, '\0');
+  if (equals_folded(text, "true")) return Bytes(1, '\1');
+  if (equals_folded(text, "false")) return Bytes(1, '\0');
   return cannot_make("boolean", text);
 }
 

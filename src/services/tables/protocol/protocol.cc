@@ -2,6 +2,8 @@
 
 #include <array>
 
+#include "engine/base/ascii.h"
+
 namespace asterism::cql::wire {
 
 namespace {
@@ -20,19 +22,10 @@ std::string_view name_of(const Names& names, Enum value) {
   return index < names.size() && !names[index].empty() ? names[index] : "UNKNOWN";
 }
 
-char upper(char c) { return c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c; }
-
-bool same_word(std::string_view a, std::string_view upper_case) {
-  if (a.size() != upper_case.size()) return false;
-  for (size_t i = 0; i < a.size(); ++i)
-    if (upper(a[i]) != upper_case[i]) return false;
-  return true;
-}
-
 template <class Names, class Enum>
 bool find(const Names& names, std::string_view name, Enum& value) {
   for (size_t i = 0; i < names.size(); ++i)
-    if (same_word(name, names[i])) {
+    if (equals_folded(name, names[i])) {
       value = static_cast<Enum>(i);
       return true;
     }

@@ -1,5 +1,6 @@
 #include "services/tables/cql/plan/plan_indexes.h"
 
+#include "engine/base/ascii.h"
 #include "services/tables/cql/plan/properties.h"
 #include "services/tables/cql/plan/where.h"
 #include "services/tables/schema/index_rules.h"
@@ -23,7 +24,7 @@ Answer<void> take_class_and_options(const CreateIndex& statement, Index& index) 
     TRY(index.options, map_property(name, value));
   }
   const std::string class_name = statement.class_name.value_or("legacy_local_table");
-  if (!statement.custom && same_word(class_name, "legacy_local_table")) return {};
+  if (!statement.custom && equals_folded(class_name, "legacy_local_table")) return {};
   index.class_name = class_name;
   if (index.class_name.ends_with(".SASIIndex")) return invalid("SASI indexes are not supported: use USING 'sai'");
   if (!tables::is_sai_class(index.class_name)) {

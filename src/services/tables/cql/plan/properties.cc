@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "engine/base/ascii.h"
 #include "engine/base/parse_as.h"
 
 namespace asterism::cql {
@@ -33,7 +34,7 @@ Answer<StringMap> map_property(std::string_view name, const Term& value) {
 Answer<bool> flag_property(std::string_view name, const Term& value) {
   TRY(const std::string text, text_property(name, value));
   const auto is_one_of = [&](std::initializer_list<std::string_view> words) {
-    return std::ranges::any_of(words, [&](std::string_view word) { return same_word(text, word); });
+    return std::ranges::any_of(words, [&](std::string_view word) { return equals_folded(text, word); });
   };
   if (is_one_of({"1", "true", "yes"})) return true;
   if (is_one_of({"0", "false", "no"})) return false;
@@ -61,11 +62,6 @@ Answer<double> number_property(std::string_view name, const Term& value) {
 
 std::optional<int64_t> to_int(std::string_view text) { return parse_as<int64_t>(text); }
 std::optional<double> to_number(std::string_view text) { return parse_as<double>(text); }
-
-bool same_word(std::string_view a, std::string_view b) {
-  const auto lower = [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; };
-  return std::ranges::equal(a, b, {}, lower, lower);
-}
 
 std::string class_in(std::string_view package, const std::string& given) {
   return given.contains('.') ? given : std::string(package) + given;

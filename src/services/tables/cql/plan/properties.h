@@ -33,8 +33,6 @@ Answer<double> number_property(std::string_view name, const Term& value);
 
 std::optional<int64_t> to_int(std::string_view text);
 std::optional<double> to_number(std::string_view text);
-/// Without regard to case, in ASCII.
-bool same_word(std::string_view a, std::string_view b);
 
 /// 'class' in full where it is one of `package`: by its name alone, or by both. Otherwise as it was given.
 std::string class_in(std::string_view package, const std::string& given);

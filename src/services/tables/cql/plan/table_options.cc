@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <span>
 
+#include "engine/base/ascii.h"
 #include "services/tables/cql/plan/plan_schema.h"
 #include "services/tables/cql/plan/tuning_options.h"
 #include "services/tables/language/parser.h"
@@ -56,7 +57,7 @@ Answer<std::string> retry(std::string_view name, const Term& value) {
 Answer<std::string> one_of(std::string_view name, const Term& value, std::span<const std::string_view> words) {
   TRY(const std::string given, text_property(name, value));
   for (std::string_view word : words)
-    if (same_word(given, word)) return std::string(word);
+    if (equals_folded(given, word)) return std::string(word);
   return bad_config("Invalid value {} for option '{}': {} are allowed", given, name, fmt::join(words, ", "));
 }
 

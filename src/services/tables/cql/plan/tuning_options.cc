@@ -4,6 +4,8 @@
 #include <limits>
 #include <span>
 
+#include "engine/base/ascii.h"
+
 namespace asterism::cql {
 
 namespace {
@@ -134,7 +136,7 @@ bool is_choice(const SubOption& option, std::string_view value) {
 bool allows(const SubOption& option, std::string_view value) {
   switch (option.form) {
     case Form::flag:
-      return same_word(value, "true") || same_word(value, "false");
+      return equals_folded(value, "true") || equals_folded(value, "false");
     case Form::whole: {
       const auto number = to_int(value);
       return number && static_cast<double>(*number) >= option.least && *number <= INT32_MAX;
@@ -186,8 +188,8 @@ Answer<bool> check(std::span<const SubOption> known, std::string_view of, const 
 char kind_of_limit(std::string_view text) {
   const auto number = take_number(text);
   if (!number) return 0;
-  if (same_word(text, "ms")) return 'm';
-  if (!same_word(text, "p") && !same_word(text, "percentile")) return 0;
+  if (equals_folded(text, "ms")) return 'm';
+  if (!equals_folded(text, "p") && !equals_folded(text, "percentile")) return 0;
   return *number > 0 && *number < 100 ? 'p' : 0;
 }
 
@@ -248,7 +250,7 @@ Answer<StringMap> compression_option(StringMap given) {
   TRY_STATUS(rename_older_options(given));
   const bool any = !given.empty();
   const auto enabled = given.extract("enabled");
-  if (!any || (!enabled.empty() && !same_word(enabled.mapped(), "true"))) {
+  if (!any || (!enabled.empty() && !equals_folded(enabled.mapped(), "true"))) {
     if (!given.empty()) return bad_config("If the 'enabled' option is set to false no other options must be specified");
     return StringMap{{"enabled", "false"}};
   }
@@ -282,14 +284,14 @@ Answer<StringMap> caching_option(StringMap given) {
                       given.begin()->first);
   StringMap caching{{"keys", "NONE"}, {"rows_per_partition", "NONE"}};
   if (!keys.empty()) {
-    if (!same_word(keys.mapped(), "all") && !same_word(keys.mapped(), "none"))
+    if (!equals_folded(keys.mapped(), "all") && !equals_folded(keys.mapped(), "none"))
       return bad_config("Invalid value '{}' for caching sub-option 'keys': only 'ALL' and 'NONE' are allowed",
                         keys.mapped());
-    if (same_word(keys.mapped(), "all")) caching["keys"] = "ALL";
+    if (equals_folded(keys.mapped(), "all")) caching["keys"] = "ALL";
   }
-  if (!rows.empty() && !same_word(rows.mapped(), "none")) {
+  if (!rows.empty() && !equals_folded(rows.mapped(), "none")) {
     const auto number = to_int(rows.mapped());
-    const bool all = same_word(rows.mapped(), "all");
+    const bool all = equals_folded(rows.mapped(), "all");
     if (!all && (!number || *number < 0 || *number > INT32_MAX))
       return bad_config(
           "Invalid value '{}' for caching sub-option 'rows_per_partition': only 'ALL', 'NONE', and integer values are "
@@ -303,9 +305,9 @@ Answer<StringMap> caching_option(StringMap given) {
 
 bool is_retry_policy(std::string_view text) {
   for (const char* word : {"none", "never", "always"})
-    if (same_word(text, word)) return true;
+    if (equals_folded(text, word)) return true;
   const bool joins = text.size() > 5 && text.ends_with(')') &&
-                     (same_word(text.substr(0, 4), "min(") || same_word(text.substr(0, 4), "max("));
+                     (equals_folded(text.substr(0, 4), "min(") || equals_folded(text.substr(0, 4), "max("));
   if (!joins) return kind_of_limit(text) != 0;
   // One of each kind.
   const std::string_view both = text.substr(4, text.size() - 5);
