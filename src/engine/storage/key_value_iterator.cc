@@ -40,10 +40,6 @@ void KeyValueStore::Iterator::seek_first() {
   const FailedReads watch(state_->failure);
   state_->iterator->SeekToFirst();
 }
-void KeyValueStore::Iterator::seek_last() {
-  const FailedReads watch(state_->failure);
-  state_->iterator->SeekToLast();
-}
 void KeyValueStore::Iterator::seek(BytesView key) {
   const FailedReads watch(state_->failure);
   state_->iterator->Seek(slice(key));

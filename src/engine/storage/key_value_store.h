@@ -108,7 +108,6 @@ class KeyValueStore {
     Iterator& operator=(Iterator&&) noexcept;
     ~Iterator();
     void seek_first();
-    void seek_last();
     void seek(BytesView key);               // the first key at or after
     void seek_for_previous(BytesView key);  // the last key at or before
     /// Another upper bound, not beyond the first. Seek afterwards. A seek passes deleted keys only up to the bound.

@@ -135,8 +135,6 @@ TEST(KeyValueStore, IteratorsKeepToTheirBoundsAndTheirSnapshot) {
     EXPECT_EQ(some.key(), "c");
     some.next();
     EXPECT_FALSE(some.valid());
-    some.seek_last();
-    EXPECT_EQ(some.key(), "c");
     some.seek_for_previous("z");
     EXPECT_EQ(some.key(), "c");
     some.previous();
@@ -145,8 +143,6 @@ TEST(KeyValueStore, IteratorsKeepToTheirBoundsAndTheirSnapshot) {
     must(some.status());
     all.seek_for_previous("cc");
     EXPECT_EQ(all.key(), "c");
-    all.seek_last();
-    EXPECT_EQ(all.key(), "e");
     all.seek_for_previous("\xff\xff\xff");
     EXPECT_EQ(all.key(), "e");
     EXPECT_TRUE(contents(*store).empty());

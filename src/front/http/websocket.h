@@ -12,7 +12,6 @@ enum class WebSocketKind : uint8_t { text = 1, binary = 2, close = 8, ping = 9, 
 /// RFC 6455 7.4.1.
 namespace websocket_close {
 inline constexpr uint16_t normal = 1000;
-inline constexpr uint16_t going_away = 1001;
 inline constexpr uint16_t protocol_error = 1002;
 inline constexpr uint16_t no_code = 1005;  // never on the wire: the peer's close carried none
 inline constexpr uint16_t bad_text = 1007;

@@ -93,7 +93,6 @@ class Machine {
   SimDisk& disk() { return *disk_; }
   Compute& compute() { return compute_; }
   uint64_t normal_capacity() const { return options_.disk.store.capacity_bytes; }
-  LogSink& log_sink() { return log_sink_; }
   Log log(std::string component) { return Log(log_sink_, std::move(component), simulation_.options().log_level); }
 
   /// Used by the next start().

@@ -17,7 +17,6 @@ inline constexpr std::string_view already_being_created =
 inline constexpr std::string_view file_already_exists = "org.apache.hadoop.fs.FileAlreadyExistsException";
 inline constexpr std::string_view file_not_found = "java.io.FileNotFoundException";
 inline constexpr std::string_view illegal_argument = "org.apache.hadoop.HadoopIllegalArgumentException";
-inline constexpr std::string_view invalid_path = "org.apache.hadoop.fs.InvalidPathException";
 inline constexpr std::string_view io = "java.io.IOException";
 inline constexpr std::string_view lease_expired = "org.apache.hadoop.hdfs.server.namenode.LeaseExpiredException";
 inline constexpr std::string_view no_such_method = "org.apache.hadoop.ipc.RpcNoSuchMethodException";

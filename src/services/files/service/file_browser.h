@@ -11,8 +11,6 @@ namespace asterism {
 class FileBrowser {
  public:
   static constexpr size_t page_entries = 100;
-  /// Of a file that is written; that of the console's requests.
-  static constexpr size_t upload_bytes_max = 1 << 20;
 
   /// Both must outlive it.
   FileBrowser(ServiceContext& context, Files& files) : context_(context), files_(files) {}

@@ -2,7 +2,6 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <string_view>
 
 namespace asterism::ledgers {
@@ -27,8 +26,7 @@ enum class Revision : uint8_t {
 };
 inline constexpr size_t revision_count = static_cast<size_t>(Revision::osaka) + 1;
 
-/// "tangerine_whistle" and so on; the inverse knows no others.
+/// "tangerine_whistle" and so on.
 std::string_view to_string(Revision revision);
-std::optional<Revision> parse_revision(std::string_view name);
 
 }  // namespace asterism::ledgers

@@ -111,7 +111,6 @@ inline constexpr Code invalid_recursion = "42P19";
 inline constexpr Code windowing_error = "42P20";
 inline constexpr Code disk_full = "53100";
 inline constexpr Code out_of_memory = "53200";
-inline constexpr Code too_many_connections = "53300";
 inline constexpr Code configuration_limit_exceeded = "53400";
 inline constexpr Code program_limit_exceeded = "54000";
 inline constexpr Code statement_too_complex = "54001";

@@ -38,7 +38,6 @@ inline constexpr uint8_t compressed = 0x01;  // v3 and v4 only; without meaning 
 inline constexpr uint8_t tracing = 0x02;
 inline constexpr uint8_t custom_payload = 0x04;
 inline constexpr uint8_t warning = 0x08;
-inline constexpr uint8_t use_beta = 0x10;
 }  // namespace flag
 
 using tables::Consistency;
