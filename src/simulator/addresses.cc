@@ -54,7 +54,6 @@ class AddressesRun final : public AllServicesRun {
 
  private:
   void play() override;
-  bool take_down(size_t node);
   bool have_met();
   bool move_some();
   bool write_through(size_t node);
@@ -62,16 +61,6 @@ class AddressesRun final : public AllServicesRun {
 
   int hosts_given_ = 0;
 };
-
-bool AddressesRun::take_down(size_t node) {
-  sim::Machine& machine = cluster_->node_machine(node);
-  if (random_.chance(0.6)) {
-    machine.crash(random_.chance(0.5) ? sim::Crash::kill : sim::Crash::power);
-    return true;
-  }
-  machine.stop();
-  return wait("a clean stop", [&] { return !machine.running(); }, step_limit);
-}
 
 /// Whether each node reaches all others, and tells clients their present addresses.
 bool AddressesRun::have_met() {

@@ -1,7 +1,6 @@
 #include "simulator/all_services_run.h"
 
 #include "front/service/services.h"
-#include "simulator/liveness_check.h"
 #include "simulator/spread_rows.h"
 
 namespace asterism::simulation {
@@ -55,11 +54,7 @@ bool AllServicesRun::wait(const std::string& what, const std::function<bool()>& 
 }
 
 bool AllServicesRun::await(const std::string& what, size_t client, Task<void> task) {
-  const auto done = std::make_shared<bool>(false);
-  cluster_->client_machine(client).spawn([](Task<void> inner, std::shared_ptr<bool> flag) -> Task<void> {
-    co_await std::move(inner);
-    *flag = true;
-  }(std::move(task), done));
+  const auto done = cluster_->spawn(client, std::move(task));
   return wait(what, [&] { return *done; }, step_limit);
 }
 
@@ -91,6 +86,16 @@ bool AllServicesRun::all_go_on(Duration limit) {
   });
 }
 
+bool AllServicesRun::take_down(size_t node) {
+  sim::Machine& machine = cluster_->node_machine(node);
+  if (random_.chance(0.6)) {
+    machine.crash(random_.chance(0.5) ? sim::Crash::kill : sim::Crash::power);
+    return true;
+  }
+  machine.stop();
+  return wait("a clean stop", [&] { return !machine.running(); }, step_limit);
+}
+
 bool AllServicesRun::end_load() {
   for (const auto& workload : workloads_) workload->stop();
   const auto ends = [&](const auto& workload) {
@@ -102,16 +107,9 @@ bool AllServicesRun::end_load() {
 
 RunResult AllServicesRun::go() {
   play();
-  RunResult result;
-  result.seed = options_.seed;
+  RunResult result = result_of(*cluster_, verdict_, options_.seed);
   result.nodes = static_cast<uint32_t>(cluster_->nodes());
-  result.failure = verdict_.what();
-  if (verdict_.failed()) {
-    tell_of_nodes(*cluster_);
-    tell("FAILED: " + verdict_.what());
-  }
   for (const auto& workload : workloads_) result.operations += workload->operations();
-  note_course(simulation_, result);
   return result;
 }
 

@@ -39,6 +39,8 @@ class AllServicesRun {
   bool begin_load();
   /// Each workload completes a further operation within the limit.
   bool all_go_on(Duration limit);
+  /// Kills the node, cuts its power, or stops it cleanly.
+  bool take_down(size_t node);
   /// Stops the workloads, and compares the cluster's content with what was acknowledged.
   bool end_load();
   void tell(std::string_view line) { simulation_.tell(sim::Simulation::no_machine, line); }

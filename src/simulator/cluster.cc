@@ -195,4 +195,13 @@ bool SimulatedCluster::all_serving() {
   return true;
 }
 
+std::shared_ptr<bool> SimulatedCluster::spawn(size_t client, Task<void> task) {
+  auto done = std::make_shared<bool>(false);
+  client_machine(client).spawn([](Task<void> inner, std::shared_ptr<bool> flag) -> Task<void> {
+    co_await std::move(inner);
+    *flag = true;
+  }(std::move(task), done));
+  return done;
+}
+
 }  // namespace asterism::simulation

@@ -68,6 +68,8 @@ class SimulatedCluster final : public ClientView {
   sim::Machine& node_machine(size_t node) { return simulation_.machine(node); }
   sim::Machine& client_machine(size_t client) override { return simulation_.machine(nodes() + client); }
   ClientProcess& client(size_t client) { return static_cast<ClientProcess&>(*client_machine(client).process()); }
+  /// Runs the task on the client's machine. The flag is set when the task has ended.
+  std::shared_ptr<bool> spawn(size_t client, Task<void> task);
   std::vector<sim::Machine*> node_machines();
 
   /// Null where the machine runs no process.

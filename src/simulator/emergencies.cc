@@ -384,23 +384,12 @@ Task<void> EmergencyRun::all() {
 }
 
 RunResult EmergencyRun::go() {
-  bool done = false;
-  cluster_->client_machine(0).spawn([](EmergencyRun& run, bool& flag) -> Task<void> {
-    co_await run.all();
-    flag = true;
-  }(*this, done));
-  if (!simulation_.run_until([&] { return done || verdict_.failed(); }, emergencies_limit))
+  const auto done = cluster_->spawn(0, all());
+  if (!simulation_.run_until([&] { return *done || verdict_.failed(); }, emergencies_limit))
     verdict_.fail("a command of the operator has not ended");
-  RunResult result;
-  result.seed = options_.seed;
+  RunResult result = result_of(*cluster_, verdict_, options_.seed);
   result.nodes = static_cast<uint32_t>(cluster_->founders());
-  result.failure = verdict_.what();
-  if (verdict_.failed()) {
-    tell_of_nodes(*cluster_);
-    tell("FAILED: " + verdict_.what());
-  }
   for (const auto& workload : workloads_) result.operations += workload->operations();
-  note_course(simulation_, result);
   return result;
 }
 

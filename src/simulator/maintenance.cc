@@ -63,7 +63,6 @@ class MaintenanceRun final : public AllServicesRun {
   bool do_in_turn(Chore chore);
   Task<Result<Node::Checkup>> check_up(size_t node);
   Task<void> await_clearance(size_t node, Chore chore);
-  bool take_down(size_t node);
   Task<void> use_lasting_file(Task<Status> (*step)(FileAccess&));
 };
 
@@ -92,16 +91,6 @@ Task<void> MaintenanceRun::await_clearance(size_t node, Chore chore) {
     co_await sleep_for(50ms);
   }
   verdict_.fail(fmt::format("{} gets no clearance: {}", name, waits_for));
-}
-
-bool MaintenanceRun::take_down(size_t node) {
-  sim::Machine& machine = cluster_->node_machine(node);
-  if (random_.chance(0.6)) {
-    machine.crash(random_.chance(0.5) ? sim::Crash::kill : sim::Crash::power);
-    return true;
-  }
-  machine.stop();
-  return wait("a clean stop", [&] { return !machine.running(); }, step_limit);
 }
 
 bool MaintenanceRun::do_in_turn(Chore chore) {

@@ -108,7 +108,6 @@ class Run {
   void end();
   void load_for(Duration time);
   bool wait(std::string_view what, const std::function<bool()>& condition, Duration limit);
-  std::shared_ptr<bool> spawn(Task<void> task);
   bool await(std::string_view what, Task<void> task, Duration limit);
   bool change_late();
   bool cut_off_only_replica();
@@ -169,25 +168,15 @@ bool Run::wait(std::string_view what, const std::function<bool()>& condition, Du
   return !verdict_.failed();
 }
 
-/// Runs a task on the first client. The flag is set when it has ended.
-std::shared_ptr<bool> Run::spawn(Task<void> task) {
-  auto done = std::make_shared<bool>(false);
-  cluster_->client_machine(0).spawn([](Task<void> inner, std::shared_ptr<bool> flag) -> Task<void> {
-    co_await std::move(inner);
-    *flag = true;
-  }(std::move(task), done));
-  return done;
-}
-
 bool Run::await(std::string_view what, Task<void> task, Duration limit) {
-  return wait(what, [done = spawn(std::move(task))] { return *done; }, limit);
+  return wait(what, [done = cluster_->spawn(0, std::move(task))] { return *done; }, limit);
 }
 
 /// Nodes that restart now may not know yet what is changed here.
 bool Run::change_late() {
   if (!await("a late table", load_->add_late_table(), set_up_limit)) return false;
   return std::ranges::all_of(workloads_, [&](const auto& workload) {
-    const auto done = spawn(workload->change_late());
+    const auto done = cluster_->spawn(0, workload->change_late());
     const bool cuts = options_.defects.has(defect::end_unknown_groups) || random_.chance(0.3);
     if (cuts && !wait("a late change", [&] { return *done || cut_off_only_replica(); }, set_up_limit)) return false;
     return wait("a late change", [&] { return *done; }, set_up_limit);
@@ -556,15 +545,8 @@ void Run::end() {
 RunResult Run::go() {
   all();
   check_holds();
-  RunResult result;
-  result.seed = options_.seed;
+  RunResult result = result_of(*cluster_, verdict_, options_.seed);
   result.nodes = nodes_;
-  result.failure = verdict_.what();
-  if (verdict_.failed()) {
-    tell_of_nodes(*cluster_);
-    simulation_.tell(sim::Simulation::no_machine, "FAILED: " + verdict_.what());
-  }
-  note_course(simulation_, result);
   result.purged = purged_;
   if (load_) {
     result.operations = load_->operations();
@@ -583,13 +565,22 @@ RunResult Run::go() {
 
 }  // namespace
 
-void note_course(sim::Simulation& simulation, RunResult& result) {
+RunResult result_of(SimulatedCluster& cluster, const Verdict& verdict, uint64_t seed) {
+  sim::Simulation& simulation = cluster.simulation();
+  if (verdict.failed()) {
+    tell_of_nodes(cluster);
+    simulation.tell(sim::Simulation::no_machine, "FAILED: " + verdict.what());
+  }
+  RunResult result;
+  result.seed = seed;
+  result.failure = verdict.what();
   result.trace = simulation.trace_hash();
   for (size_t i = 0; i < static_cast<size_t>(sim::Fault::count_); ++i)
     if (is_fault(static_cast<sim::Fault>(i))) result.faults += simulation.counted(static_cast<sim::Fault>(i));
   result.fault_summary = simulation.fault_summary();
   result.simulated = Duration(simulation.now().ns);
   result.story = simulation.story();
+  return result;
 }
 
 RunResult run_cluster(const RunOptions& options) { return Run(options).go(); }

@@ -7,11 +7,10 @@
 #include "engine/base/log.h"
 #include "engine/base/time.h"
 
-namespace asterism::sim {
-class Simulation;
-}
-
 namespace asterism::simulation {
+
+class SimulatedCluster;
+class Verdict;
 
 struct RunOptions {
   uint64_t seed = 1;
@@ -41,8 +40,9 @@ struct RunResult {
   bool ok() const { return failure.empty(); }
 };
 
-/// Fills in the trace, the faults, the time and the story.
-void note_course(sim::Simulation& simulation, RunResult& result);
+/// Has the seed, the failure, the trace, the faults, the time and the story. After a failure, the story ends with the
+/// nodes' states.
+RunResult result_of(SimulatedCluster& cluster, const Verdict& verdict, uint64_t seed);
 
 /// Takes about as much memory as the cluster's data, and no real time but that of computing.
 RunResult run_cluster(const RunOptions& options);

@@ -101,11 +101,7 @@ bool ScaleRun::wait(std::string_view what, const std::function<bool()>& conditio
 }
 
 bool ScaleRun::await(std::string_view what, Task<void> task) {
-  const auto done = std::make_shared<bool>(false);
-  cluster_->client_machine(0).spawn([](Task<void> inner, std::shared_ptr<bool> flag) -> Task<void> {
-    co_await std::move(inner);
-    *flag = true;
-  }(std::move(task), done));
+  const auto done = cluster_->spawn(0, std::move(task));
   return wait(what, [&] { return *done; });
 }
 

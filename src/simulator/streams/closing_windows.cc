@@ -2,10 +2,9 @@
 
 #include <set>
 
-#include "engine/runtime/timeout.h"
 #include "services/log/records/record_batch.h"
 #include "services/log/simulation/session.h"
-#include "services/streams/postgres/client.h"
+#include "simulator/streams/sql_load.h"
 
 namespace asterism::simulation {
 
@@ -13,7 +12,7 @@ namespace {
 
 constexpr const char* ticks_topic = "ticks";
 constexpr int32_t tick_partitions = 3;
-constexpr Duration ticks_patience = 10s, ticks_pause = 500ms;
+constexpr Duration ticks_patience = 10s;
 constexpr int ticks_attempts_max = 60;
 /// Times are seconds since 1970. The records begin in 2001, and the future is in 2099.
 constexpr int64_t first_tick = 1'000'000'000, future_tick = 4'080'000'000, tick_window = 4, tick_delay = 2;
@@ -34,7 +33,6 @@ std::vector<std::string> tick_definitions() {
           "CREATE TABLE IF NOT EXISTS sent_counts (start int8, count int8, sum int8) WITH (topic = 'closed')"};
 }
 
-using NumberRows = std::vector<std::vector<int64_t>>;
 /// By its start, the count of a window's records and the sum of their numbers.
 using TickWindows = std::map<int64_t, std::pair<int64_t, int64_t>>;
 
@@ -68,15 +66,16 @@ TickWindows windows_before(int64_t end, const std::vector<Tick>& ticks, const st
   return windows;
 }
 
-class ClosingWindowsLoad final : public Workload {
+class ClosingWindowsLoad final : public SqlLoad {
  public:
-  ClosingWindowsLoad(ClientView& cluster, Verdict& verdict) : Workload(cluster, verdict, 133) {}
+  ClosingWindowsLoad(ClientView& cluster, Verdict& verdict)
+      : SqlLoad(cluster, verdict, 133, ticks_patience, ticks_attempts_max) {}
 
   std::string describe() const override { return "windows that close"; }
 
   Task<void> set_up() override {
     co_await insist("the topic ticks", [this] { return create_topic(); });
-    for (const std::string& text : tick_definitions()) co_await insist(text, [&] { return run(text); });
+    for (const std::string& text : tick_definitions()) co_await rows_of(text);
   }
 
   void start() override {
@@ -95,7 +94,7 @@ class ClosingWindowsLoad final : public Workload {
     std::vector<Tick> ticks;
     for (const auto& row :
          co_await rows_of("SELECT _offset * 3 + _partition, extract(epoch FROM at)::int8 FROM ticks ORDER BY 1"))
-      ticks.push_back({.number = row[0], .time = row[1]});
+      ticks.push_back({.number = std::stoll(*row[0]), .time = std::stoll(*row[1])});
 
     const std::set<int64_t> late = late_by_definition(ticks);
     for (const char* view : {"tick_counts", "replayed_counts"})
@@ -124,22 +123,22 @@ class ClosingWindowsLoad final : public Workload {
         (void)co_await produce(partition, std::move(batch));
       }
     }
-    while (!verdict_.failed() && !co_await run("REFRESH MATERIALIZED VIEW tick_counts"))
-      co_await sleep_for(ticks_pause);
+    while (!verdict_.failed() && !co_await sql("REFRESH MATERIALIZED VIEW tick_counts"))
+      co_await sleep_for(attempts_pause);
   }
 
   Task<void> watch() {
     for (; goes_on(); co_await sleep_for(1s))
       for (const char* view : {"tick_counts", "idling_counts"})
-        if (const Result<NumberRows> rows = co_await run(fmt::format("TABLE {}", view))) note_windows(view, *rows);
+        if (const Result<Rows> rows = co_await sql(fmt::format("TABLE {}", view))) note_windows(view, *rows);
   }
 
   /// They must include all that the view has had.
-  TickWindows note_windows(const std::string& view, const NumberRows& rows) {
+  TickWindows note_windows(const std::string& view, const Rows& rows) {
     TickWindows windows;
     for (const auto& row : rows)
-      if (!windows.try_emplace(row[0], row[1], row[2]).second)
-        verdict_.fail(fmt::format("{} has the window {} twice", view, row[0]));
+      if (!windows.try_emplace(std::stoll(*row[0]), std::stoll(*row[1]), std::stoll(*row[2])).second)
+        verdict_.fail(fmt::format("{} has the window {} twice", view, *row[0]));
     if (!std::ranges::includes(windows, seen_[view])) verdict_.fail(fmt::format("a closed window of {} changes", view));
     return seen_[view] = windows;
   }
@@ -148,53 +147,17 @@ class ClosingWindowsLoad final : public Workload {
     std::set<int64_t> late;
     for (const auto& row :
          co_await rows_of(fmt::format("SELECT record_offset * 3 + partition FROM late_rows({})", view)))
-      late.insert(row[0]);
+      late.insert(std::stoll(*row[0]));
     co_return late;
   }
 
-  Task<NumberRows> rows_of(std::string text) {
-    co_return co_await insist(text, [&] { return run(text); });
-  }
-
-  Task<NumberRows> insist(std::string what, std::function<Task<Result<NumberRows>>()> step) {
-    for (int attempt = 1; !verdict_.failed(); ++attempt, co_await sleep_for(ticks_pause)) {
-      Result<NumberRows> done = co_await step();
-      if (done) co_return std::move(*done);
-      if (attempt == ticks_attempts_max) verdict_.fail(fmt::format("{} keeps failing: {}", what, done.error().message));
-    }
-    co_return NumberRows();
-  }
-
-  Task<Result<NumberRows>> run(std::string text) {
-    co_return co_await with_timeout(ticks_patience, query(std::move(text)));
-  }
-
-  Task<Result<NumberRows>> query(std::string text) {
-    const Address node = cluster_.address(cluster_.some_node(random_), "sql");
-    CO_TRY(const auto client, co_await streams::postgres::Client::open(cluster_.client_machine(0).network(), node));
-    CO_TRY(const streams::postgres::Reply reply, co_await client->query(std::move(text)));
-    if (reply.error) co_return fail(ErrorCode::unavailable, "{}", reply.error->message);
-    ++operations_;
-    NumberRows rows;
-    for (const streams::postgres::TextRow& row : reply.rows) {
-      rows.emplace_back();
-      for (const auto& value : row) rows.back().push_back(std::stoll(*value));
-    }
-    co_return rows;
-  }
-
-  Task<Result<NumberRows>> create_topic() {
+  Task<Status> create_topic() {
     KafkaSession session(cluster_, 0, random_.next(), ticks_patience, operations_);
-    const kafka::CreateTopicsRequest request{.topics = {{ticks_topic, tick_partitions, -1, {}, {}}},
-                                             .timeout_ms = 5000};
-    CO_TRY(const auto response, co_await session.ask<kafka::CreateTopicsResponse>(session.some_node(), request));
-    const kafka::Error error = response.topics.at(0).error;
-    if (error == kafka::Error::none || error == kafka::Error::topic_already_exists) co_return NumberRows();
-    co_return fail(ErrorCode::unavailable, "{}", response.topics[0].error_message.value_or(""));
+    co_return co_await session.create_topic(ticks_topic, tick_partitions);
   }
 
   /// Asks the node that has answered last, and after a failure another one.
-  Task<Result<NumberRows>> produce(int32_t partition, std::vector<int64_t> times) {
+  Task<Status> produce(int32_t partition, std::vector<int64_t> times) {
     std::vector<std::string> values;
     for (const int64_t time : times) values.push_back(fmt::format(R"({{"at": {}000}})", time));
     std::vector<kafka::Record> records(values.size());
@@ -209,7 +172,7 @@ class ClosingWindowsLoad final : public Workload {
     request.topics.push_back({ticks_topic, {{partition, {{BytesView(batch)}}}}});
     KafkaSession session(cluster_, 0, random_.next(), 2s, operations_);
     const auto response = co_await session.ask<kafka::ProduceResponse>(leaders_[partition], std::move(request));
-    if (response && response->topics.at(0).partitions.at(0).error == kafka::Error::none) co_return NumberRows();
+    if (response && response->topics.at(0).partitions.at(0).error == kafka::Error::none) co_return Status();
     leaders_[partition] = session.some_node();
     co_return fail(ErrorCode::unavailable, "the partition's leader was not found");
   }

@@ -8,15 +8,15 @@
 #include "services/databases/server/link.h"
 #include "services/keys/simulation/simulated_client.h"
 #include "services/streams/defects.h"
-#include "services/streams/postgres/client.h"
 #include "simulator/node_call.h"
 #include "simulator/session.h"
+#include "simulator/streams/sql_load.h"
 
 namespace asterism::simulation {
 
 namespace {
 
-constexpr Duration joined_patience = 20s, joined_write_patience = 4s, joined_pause = 500ms, joined_write_pause = 150ms;
+constexpr Duration joined_patience = 20s, joined_write_patience = 4s, joined_write_pause = 150ms;
 constexpr int joined_attempts_max = 40;
 constexpr uint64_t joined_customers = 8, joined_cities = 4, joined_carts = 12, joined_ttl_s = 3;
 
@@ -27,10 +27,10 @@ constexpr const char* joined_totals =
 
 /// Clients change customers and carts, and only add orders and clicks. No check asks for a REFRESH, which would mend
 /// what a feed has missed.
-class JoinedStoresLoad final : public Workload {
+class JoinedStoresLoad final : public SqlLoad {
  public:
   JoinedStoresLoad(SimulatedCluster& cluster, Verdict& verdict)
-      : Workload(cluster, verdict, 133),
+      : SqlLoad(cluster, verdict, 133, joined_patience, joined_attempts_max),
         nodes_(cluster),
         cql_(add_session(cluster, 0, random_.next())),
         has_database_(
@@ -63,8 +63,6 @@ class JoinedStoresLoad final : public Workload {
   }
 
  private:
-  using Rows = std::vector<streams::postgres::TextRow>;
-
   /// Each can be repeated.
   std::vector<std::string> definitions() const {
     std::vector<std::string> texts{"CREATE TABLE IF NOT EXISTS carts (customer int, amount int) WITH (keys = 'cart:*')",
@@ -175,27 +173,6 @@ class JoinedStoresLoad final : public Workload {
     };
     co_return fail(ErrorCode::corrupt, "{} has {} where the sources give {}", query, shown(found, own),
                    shown(wanted, theirs));
-  }
-
-  Task<void> insist(std::string what, std::function<Task<Status>()> step, int attempts_max = joined_attempts_max) {
-    for (int attempt = 1; !verdict_.failed(); ++attempt, co_await sleep_for(joined_pause)) {
-      const Status done = co_await step();
-      if (done) co_return;
-      if (attempt == attempts_max) verdict_.fail(fmt::format("{} keeps failing: {}", what, done.error().message));
-    }
-  }
-
-  Network& network() { return cluster_.client_machine(0).network(); }
-  Address some_address(std::string_view port) { return cluster_.address(cluster_.some_node(random_), port); }
-
-  Task<Result<Rows>> sql(std::string text) { co_return co_await with_timeout(joined_patience, ask(std::move(text))); }
-
-  Task<Result<Rows>> ask(std::string text) {
-    CO_TRY(const auto client, co_await streams::postgres::Client::open(network(), some_address("sql")));
-    CO_TRY(streams::postgres::Reply reply, co_await client->query(std::move(text)));
-    if (reply.error) co_return fail(ErrorCode::unavailable, "{}", reply.error->message);
-    ++operations_;
-    co_return std::move(reply.rows);
   }
 
   Task<Status> run(std::string text) {

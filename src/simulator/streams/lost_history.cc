@@ -1,9 +1,8 @@
 #include "simulator/stream_loads.h"
 
-#include "engine/runtime/timeout.h"
 #include "services/log/records/record_batch.h"
 #include "services/log/simulation/session.h"
-#include "services/streams/postgres/client.h"
+#include "simulator/streams/sql_load.h"
 
 namespace asterism::simulation {
 
@@ -21,9 +20,10 @@ constexpr const char* history_definitions[] = {
     "INSERT INTO one_row VALUES (1) ON CONFLICT DO NOTHING",
 };
 
-class LostHistoryLoad final : public Workload {
+class LostHistoryLoad final : public SqlLoad {
  public:
-  LostHistoryLoad(ClientView& cluster, Verdict& verdict) : Workload(cluster, verdict, 132) {}
+  LostHistoryLoad(ClientView& cluster, Verdict& verdict)
+      : SqlLoad(cluster, verdict, 132, history_patience, history_attempts_max) {}
 
   std::string describe() const override { return "views of a topic that loses its beginning"; }
 
@@ -52,15 +52,6 @@ class LostHistoryLoad final : public Workload {
     }
   }
 
-  Task<void> insist(std::string what, std::function<Task<Result<int64_t>>()> step) {
-    for (int attempt = 1; !verdict_.failed(); ++attempt, co_await sleep_for(history_pause)) {
-      const Result<int64_t> done = co_await step();
-      if (done) co_return;
-      if (attempt == history_attempts_max)
-        verdict_.fail(fmt::format("{} keeps failing: {}", what, done.error().message));
-    }
-  }
-
   void expect_counted(int64_t count, std::string_view by) {
     if (count < counted_)
       verdict_.fail(fmt::format("the topic history had {} records, and {} counts {}", counted_, by, count));
@@ -78,16 +69,8 @@ class LostHistoryLoad final : public Workload {
 
   /// The first value of the result; 0 without rows.
   Task<Result<int64_t>> run(std::string text) {
-    co_return co_await with_timeout(history_patience, query(std::move(text)));
-  }
-
-  Task<Result<int64_t>> query(std::string text) {
-    const Address node = cluster_.address(cluster_.some_node(random_), "sql");
-    CO_TRY(const auto client, co_await streams::postgres::Client::open(cluster_.client_machine(0).network(), node));
-    CO_TRY(const streams::postgres::Reply reply, co_await client->query(std::move(text)));
-    if (reply.error) co_return fail(ErrorCode::unavailable, "{}", reply.error->message);
-    ++operations_;
-    co_return reply.rows.empty() ? 0 : std::stoll(*reply.rows[0][0]);
+    CO_TRY(const Rows rows, co_await sql(std::move(text)));
+    co_return rows.empty() ? 0 : std::stoll(*rows[0][0]);
   }
 
   /// Asks the node that has answered last, and after a failure another one.

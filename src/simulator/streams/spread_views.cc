@@ -1,17 +1,16 @@
 #include "simulator/stream_loads.h"
 
-#include "engine/runtime/timeout.h"
 #include "services/log/simulation/session.h"
 #include "services/streams/defects.h"
 #include "services/streams/leader/spread_setting.h"
-#include "services/streams/postgres/client.h"
+#include "simulator/streams/sql_load.h"
 
 namespace asterism::simulation {
 
 namespace {
 
 constexpr int32_t burst_partitions = 6;
-constexpr Duration bursts_patience = 10s, bursts_pause = 500ms;
+constexpr Duration bursts_patience = 10s;
 constexpr int bursts_attempts_max = 60;
 
 /// Partial groups with keys and without, and rows for an operator that needs them all.
@@ -20,9 +19,10 @@ constexpr const char* burst_queries[] = {
     "SELECT count(*) AS n, sum(100 / kind) AS sum FROM bursts WHERE kind > 0",
     "SELECT kind, count(DISTINCT size) AS n FROM bursts WHERE size % 2 = 0 GROUP BY kind"};
 
-class SpreadViewsLoad final : public Workload {
+class SpreadViewsLoad final : public SqlLoad {
  public:
-  SpreadViewsLoad(ClientView& cluster, Verdict& verdict) : Workload(cluster, verdict, 139) {}
+  SpreadViewsLoad(ClientView& cluster, Verdict& verdict)
+      : SqlLoad(cluster, verdict, 139, bursts_patience, bursts_attempts_max) {}
 
   std::string describe() const override { return "spread views"; }
 
@@ -49,11 +49,9 @@ class SpreadViewsLoad final : public Workload {
   }
 
  private:
-  using Rows = std::vector<streams::postgres::TextRow>;
-
   Task<void> produce_until_stopped() {
     for (; goes_on(); co_await sleep_for(300ms))
-      (void)co_await run(
+      (void)co_await sql(
           fmt::format("INSERT INTO bursts (_key, kind, size) SELECT n::text, n % 5, n * {} % 97 "
                       "FROM generate_series(1, {}) n",
                       random_.between(1, 96), random_.between(1, 40)));
@@ -64,50 +62,21 @@ class SpreadViewsLoad final : public Workload {
     for (int number = 0; goes_on(); co_await sleep_for(1s)) {
       co_await expect_equal("SELECT coalesce(sum(n), 0) FROM burst0 WHERE kind > 0", "SELECT n FROM burst1");
       const std::string name = fmt::format("later_burst{}", ++number);
-      if (co_await run(fmt::format("CREATE MATERIALIZED VIEW {} AS SELECT sum(size) FROM bursts", name)))
+      if (co_await sql(fmt::format("CREATE MATERIALIZED VIEW {} AS SELECT sum(size) FROM bursts", name)))
         co_await expect_equal("SELECT sum(sum) FROM burst0", "TABLE " + name);
-      (void)co_await run("DROP MATERIALIZED VIEW IF EXISTS " + name);
+      (void)co_await sql("DROP MATERIALIZED VIEW IF EXISTS " + name);
     }
   }
 
   Task<void> expect_equal(std::string one, std::string other) {
-    const Result<Rows> rows = co_await run(fmt::format("SELECT ({}), ({})", one, other));
+    const Result<Rows> rows = co_await sql(fmt::format("SELECT ({}), ({})", one, other));
     if (rows && rows->at(0).at(0) != rows->at(0).at(1))
       verdict_.fail(fmt::format("at one step, {} differs from {}", one, other));
   }
 
-  Task<Rows> rows_of(std::string text) {
-    co_return co_await insist(text, [&] { return run(text); });
-  }
-
-  Task<Rows> insist(std::string what, std::function<Task<Result<Rows>>()> step) {
-    for (int attempt = 1; !verdict_.failed(); ++attempt, co_await sleep_for(bursts_pause)) {
-      Result<Rows> done = co_await step();
-      if (done) co_return std::move(*done);
-      if (attempt == bursts_attempts_max)
-        verdict_.fail(fmt::format("{} keeps failing: {}", what, done.error().message));
-    }
-    co_return Rows();
-  }
-
-  Task<Result<Rows>> run(std::string text) { co_return co_await with_timeout(bursts_patience, query(std::move(text))); }
-
-  Task<Result<Rows>> query(std::string text) {
-    const Address node = cluster_.address(cluster_.some_node(random_), "sql");
-    CO_TRY(const auto client, co_await streams::postgres::Client::open(cluster_.client_machine(0).network(), node));
-    CO_TRY(streams::postgres::Reply reply, co_await client->query(std::move(text)));
-    if (reply.error) co_return fail(ErrorCode::unavailable, "{}", reply.error->message);
-    ++operations_;
-    co_return std::move(reply.rows);
-  }
-
-  Task<Result<Rows>> create_topic() {
+  Task<Status> create_topic() {
     KafkaSession session(cluster_, 0, random_.next(), bursts_patience, operations_);
-    const kafka::CreateTopicsRequest request{.topics = {{"bursts", burst_partitions, -1, {}, {}}}, .timeout_ms = 5000};
-    CO_TRY(const auto response, co_await session.ask<kafka::CreateTopicsResponse>(session.some_node(), request));
-    const kafka::Error error = response.topics.at(0).error;
-    if (error == kafka::Error::none || error == kafka::Error::topic_already_exists) co_return Rows();
-    co_return fail(ErrorCode::unavailable, "{}", response.topics[0].error_message.value_or(""));
+    co_return co_await session.create_topic("bursts", burst_partitions);
   }
 };
 

@@ -57,10 +57,7 @@ void CompactedLoad::start() {
 
 Task<void> CompactedLoad::find_leader(KafkaSession& session) {
   co_await sleep_for(sim::random_between(session.random, 10ms, 200ms));
-  kafka::MetadataRequest request;
-  request.topics.emplace().push_back({{}, compacted_topic});
-  request.allow_auto_topic_creation = false;
-  const auto response = co_await session.ask<kafka::MetadataResponse>(session.some_node(), std::move(request));
+  const auto response = co_await session.describe(session.some_node(), compacted_topic);
   if (!response) co_return;
   for (const auto& partition : response->topics.at(0).partitions)
     if (partition.leader_id > 0) leader_ = static_cast<size_t>(partition.leader_id) - 1;

@@ -81,11 +81,7 @@ Task<void> EmergencyTopics::set_up() {
 
 Task<void> EmergencyTopics::find_leader(KafkaSession& session, Partition& partition, std::optional<size_t> asked) {
   co_await sleep_for(sim::random_between(session.random, 10ms, 100ms));
-  kafka::MetadataRequest request;
-  request.topics.emplace().push_back({{}, partition.topic});
-  request.allow_auto_topic_creation = false;
-  const auto response =
-      co_await session.ask<kafka::MetadataResponse>(asked.value_or(session.some_node()), std::move(request));
+  const auto response = co_await session.describe(asked.value_or(session.some_node()), partition.topic);
   if (!response) co_return;
   for (const auto& each : response->topics.at(0).partitions)
     if (each.index == partition.index && each.leader_id > 0) partition.leader = static_cast<size_t>(each.leader_id) - 1;

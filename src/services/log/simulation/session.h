@@ -38,6 +38,23 @@ class KafkaSession {
     co_return response;
   }
 
+  /// Asks the node for the partitions of the topic, without creating it.
+  Task<Result<kafka::MetadataResponse>> describe(size_t node, std::string topic) {
+    kafka::MetadataRequest request;
+    request.topics.emplace().push_back({{}, topic});
+    request.allow_auto_topic_creation = false;
+    co_return co_await ask<kafka::MetadataResponse>(node, std::move(request));
+  }
+
+  /// Creates the topic with the default number of replicas, unless it exists.
+  Task<Status> create_topic(std::string name, int32_t partitions) {
+    const kafka::CreateTopicsRequest request{.topics = {{name, partitions, -1, {}, {}}}, .timeout_ms = 5000};
+    CO_TRY(const auto response, co_await ask<kafka::CreateTopicsResponse>(some_node(), request));
+    const kafka::Error error = response.topics.at(0).error;
+    if (error == kafka::Error::none || error == kafka::Error::topic_already_exists) co_return Status();
+    co_return fail(ErrorCode::unavailable, "{}", response.topics[0].error_message.value_or(""));
+  }
+
   size_t some_node() { return cluster_.some_node(random); }
 
   sim::SeededRandom random;

@@ -57,10 +57,7 @@ void ShareLoad::start() {
 
 Task<void> ShareLoad::find_leaders(KafkaSession& session) {
   co_await sleep_for(sim::random_between(session.random, 10ms, 200ms));
-  kafka::MetadataRequest request;
-  request.topics.emplace().push_back({{}, shared_topic});
-  request.allow_auto_topic_creation = false;
-  const auto response = co_await session.ask<kafka::MetadataResponse>(session.some_node(), std::move(request));
+  const auto response = co_await session.describe(session.some_node(), shared_topic);
   if (!response || response->topics.at(0).error != kafka::Error::none) co_return;
   topic_id_ = response->topics[0].id;
   for (const auto& each : response->topics[0].partitions)

@@ -84,10 +84,7 @@ Task<void> TransactionLoad::find_nodes(Instance& instance) {
 
 Task<void> TransactionLoad::find_leaders(KafkaSession& session) {
   co_await sleep_for(sim::random_between(session.random, 10ms, 200ms));
-  kafka::MetadataRequest request;
-  request.topics.emplace().push_back({{}, copies_topic});
-  request.allow_auto_topic_creation = false;
-  const auto response = co_await session.ask<kafka::MetadataResponse>(session.some_node(), std::move(request));
+  const auto response = co_await session.describe(session.some_node(), copies_topic);
   if (!response) co_return;
   for (const auto& each : response->topics.at(0).partitions)
     if (each.leader_id > 0) leaders_.at(static_cast<size_t>(each.index)) = static_cast<size_t>(each.leader_id) - 1;
