@@ -88,11 +88,10 @@ HttpResponse ConsoleFace::set_fault(const HttpRequest& request) {
     return HttpResponse::text(403, "faults need the secret of the node's folder\n");
   if (!is_loopback(node_.config().address))
     return HttpResponse::text(409, "faults are only for a cluster on loopback\n");
-  boost::json::error_code bad;
-  const boost::json::value value = boost::json::parse(request.body, bad);
-  if (bad || !value.is_object()) return HttpResponse::text(400, "the body is no JSON object\n");
-  const int64_t delay_ms = integer_member(value.get_object(), "delay_ms");
-  const int64_t seconds = integer_member(value.get_object(), "seconds");
+  const auto value = parse_json_object(request.body);
+  if (!value) return HttpResponse::text(400, "the body is no JSON object\n");
+  const int64_t delay_ms = integer_member(*value, "delay_ms");
+  const int64_t seconds = integer_member(*value, "seconds");
   if (delay_ms < 0 || delay_ms > LinkFault::delay_max / 1ms || seconds < 1 || seconds > LinkFault::lasting_max / 1s)
     return HttpResponse::text(400, fmt::format("delay_ms must be 0 to {}, and seconds 1 to {}\n",
                                                LinkFault::delay_max / 1ms, LinkFault::lasting_max / 1s));

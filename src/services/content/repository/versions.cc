@@ -36,7 +36,8 @@ std::optional<Cid> published_version(const proto::Name& name) {
 uint64_t take_steps_back(std::string& revision) {
   const size_t tilde = revision.rfind('~');
   if (tilde == std::string::npos) return 0;
-  if (const auto back = parse_as<uint64_t>(revision.substr(tilde + 1))) revision.resize(tilde);
+  const auto back = parse_as<uint64_t>(revision.substr(tilde + 1));
+  if (back) revision.resize(tilde);
   return back.value_or(0);
 }
 
