@@ -4,6 +4,8 @@
 
 #include <limits>
 
+#include "engine/base/parse_as.h"
+
 namespace asterism {
 namespace bytes_test {
 
@@ -72,6 +74,21 @@ TEST(Hex, RoundTripsAndRefusesOddInput) {
   EXPECT_EQ(out, Bytes("\x00\xff\x7f", 3));
   EXPECT_FALSE(from_hex("abc", out));
   EXPECT_FALSE(from_hex("zz", out));
+}
+
+TEST(AfterPrefix, CarriesOverBytesThatCannotGrow) {
+  EXPECT_EQ(after_prefix("ab"), "ac");
+  EXPECT_EQ(after_prefix("a\x7f"), "a\x80");
+  EXPECT_EQ(after_prefix("a\xff\xff"), "b");
+  EXPECT_EQ(after_prefix("\xff"), "");
+  EXPECT_EQ(after_prefix(""), "");
+}
+
+TEST(ParseAs, TakesOnlyAWholeTextThatFits) {
+  EXPECT_EQ(parse_as<int8_t>("-128"), -128);
+  EXPECT_EQ(parse_as<uint16_t>("ffff", 16), 65535);
+  EXPECT_EQ(parse_as<double>("1.5e1"), 15.0);
+  for (const char* text : {"", "256", "-1", "+1", " 1", "1 ", "1.0"}) EXPECT_FALSE(parse_as<uint8_t>(text)) << text;
 }
 
 }  // namespace bytes_test

@@ -40,6 +40,14 @@ OrderedMap::Change located(uint64_t id, BytesView entry_key);
 
 Names::Entry take_entry(ByteReader& in);
 std::unexpected<Error> malformed(BytesView key);
+
+template <class Message>
+Result<Message> decode_record(BytesView key, BytesView value) {
+  Message message;
+  if (!message.ParseFromArray(value.data(), static_cast<int>(value.size()))) return malformed(key);
+  return message;
+}
+
 /// The default link count, which need not be stored.
 uint64_t usual_links(const Names::Entry& entry);
 

@@ -18,13 +18,6 @@ Bytes upload_part_key(BytesView upload, uint32_t number) {
   return key;
 }
 
-template <class Message>
-Result<Message> parse_stored(BytesView key, BytesView value) {
-  Message message;
-  if (!message.ParseFromArray(value.data(), static_cast<int>(value.size()))) return malformed(key);
-  return message;
-}
-
 Result<Content> content_of_part(BytesView key, const UploadPart& part) {
   ByteReader in(part.content());
   Content content = Content::decode(in);
@@ -41,7 +34,7 @@ Result<bool> scan_stored(const OrderedMap& map, BytesView from, BytesView to, si
   TRY_STATUS(map.scan(from, to, [&](BytesView key, BytesView value) {
     more = max-- == 0;
     if (more) return false;
-    auto message = parse_stored<Message>(key, value);
+    auto message = decode_record<Message>(key, value);
     if (message) take(std::move(*message));
     if (!message) status = fail(message.error());
     return status.has_value();
@@ -62,7 +55,7 @@ Result<std::optional<Upload>> NamesObjects::find_upload(uint64_t bucket, BytesVi
   const Bytes stored_key = upload_key(bucket, key, id);
   TRY(const auto stored, map_.get(stored_key));
   if (!stored) return std::nullopt;
-  return parse_stored<Upload>(stored_key, *stored);
+  return decode_record<Upload>(stored_key, *stored);
 }
 
 /// Whoever may write the key may change its uploads.
@@ -107,7 +100,7 @@ Result<NamesObjects::Outcome> NamesObjects::put_part(const Names::Caller& caller
   const Bytes key = upload_part_key(step.upload(), part.number());
   TRY(const auto stored, map_.get(key));
   if (stored) {
-    TRY(const UploadPart old, parse_stored<UploadPart>(key, *stored));
+    TRY(const UploadPart old, decode_record<UploadPart>(key, *stored));
     TRY(const Content old_content, content_of_part(key, old));
     TRY_STATUS(names_.release(changes, old_content, content));
   }
@@ -144,7 +137,7 @@ Result<Content> NamesObjects::join_parts(const Step& step, Changes& changes, Out
     const Bytes key = upload_part_key(step.upload(), wanted.number());
     TRY(const auto stored, map_.get(key));
     if (!stored) return Content();
-    TRY(const UploadPart part, parse_stored<UploadPart>(key, *stored));
+    TRY(const UploadPart part, decode_record<UploadPart>(key, *stored));
     if (part.md5() != wanted.md5()) return Content();
     TRY(const Content content, content_of_part(key, part));
     for (const Extent& extent : content.extents()) whole.append(extent);

@@ -80,11 +80,4 @@ class Table {
 /// Whether the object belongs to the group with this head, if it has ever belonged to it or to its parent.
 bool owns(const proto::Head& head, BytesView object);
 
-template <class Message>
-Result<Message> parsed(BytesView bytes) {
-  Message message;
-  TRY_STATUS(parse_into(bytes, message));
-  return message;
-}
-
 }  // namespace asterism::applications::objects

@@ -11,13 +11,6 @@ namespace {
 
 using Listed = ObjectAnswer::Listed;
 
-/// Empty if the key has no delimiter behind the prefix.
-BytesView common_prefix_of(const ObjectQuestion::List& wanted, BytesView key) {
-  if (wanted.delimiter().empty() || !key.starts_with(wanted.prefix())) return {};
-  const size_t at = key.find(wanted.delimiter(), wanted.prefix().size());
-  return at == key.npos ? BytesView() : key.substr(0, at + wanted.delimiter().size());
-}
-
 class GroupListing {
  public:
   GroupListing(const OrderedMap& map, uint64_t bucket, const ObjectQuestion::List& wanted, Answer& out)
@@ -123,6 +116,12 @@ bool comes_before(const Listed* one, const Listed* other) {
 }
 
 }  // namespace
+
+BytesView common_prefix_of(const ObjectQuestion::List& wanted, BytesView key) {
+  if (wanted.delimiter().empty() || !key.starts_with(wanted.prefix())) return {};
+  const size_t at = key.find(wanted.delimiter(), wanted.prefix().size());
+  return at == key.npos ? BytesView() : key.substr(0, at + wanted.delimiter().size());
+}
 
 Status list_keys(const OrderedMap& map, uint64_t bucket, const ObjectQuestion::List& wanted, Answer& out) {
   return GroupListing(map, bucket, wanted, out).run();

@@ -5,6 +5,9 @@
 
 namespace asterism::flat {
 
+/// Empty if the key has no delimiter behind the prefix.
+BytesView common_prefix_of(const ObjectQuestion::List& wanted, BytesView key);
+
 /// What this group has of the page. Its cost is that of the entries that it returns.
 Status list_keys(const OrderedMap& map, uint64_t bucket, const ObjectQuestion::List& wanted, Answer& out);
 

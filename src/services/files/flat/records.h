@@ -26,6 +26,7 @@ using files::proto::ObjectAnswer;
 using files::proto::ObjectQuestion;
 using files::proto::ObjectStep;
 using files::proto::ObjectVersion;
+using names::decode_record;
 
 /// Names the null version in steps and questions.
 inline constexpr uint64_t null_version = 0;
@@ -38,13 +39,6 @@ BytesView key_of_version(BytesView stored_key);
 /// Empty for a delete marker.
 BytesView etag_of(const ObjectVersion& version);
 Result<Content> content_of(const ObjectVersion& version);
-
-template <class Message>
-Result<Message> decode_record(BytesView key, BytesView value) {
-  Message message;
-  if (!message.ParseFromArray(value.data(), static_cast<int>(value.size()))) return names::malformed(key);
-  return message;
-}
 
 /// It has no versions where the key is unknown.
 Result<KeyHead> read_head(const OrderedMap& map, uint64_t bucket, BytesView key);

@@ -1,6 +1,7 @@
 // The listings of a bucket: of objects in three forms, and of multipart uploads.
 #include "engine/base/base64.h"
 #include "engine/runtime/slices.h"
+#include "services/files/flat/listing.h"
 #include "services/files/s3/call.h"
 
 namespace asterism::s3 {
@@ -131,20 +132,13 @@ Task<Response> list_versions(Call& call) {
   co_return co_await page.finish_with_objects("Version", true);
 }
 
-/// Empty if the key has no delimiter behind the prefix.
-std::string common_prefix_in(const ObjectQuestion::List& wanted, const std::string& key) {
-  if (wanted.delimiter().empty() || !key.starts_with(wanted.prefix())) return {};
-  const size_t at = key.find(wanted.delimiter(), wanted.prefix().size());
-  return at == key.npos ? "" : key.substr(0, at + wanted.delimiter().size());
-}
-
 /// Uploads with a common prefix count for the page one by one, so it may be shorter than was asked for.
 Task<Response> list_uploads(Call& call) {
   const std::string marker(call.request.parameter("key-marker"));
   ListedPage page(call, "ListMultipartUploadsResult");
   CO_TRY_STATUS(page.prepare("max-uploads", marker));
   if (!marker.empty()) page.wanted.set_after_upload(std::string(call.request.parameter("upload-id-marker")));
-  if (const std::string common = common_prefix_in(page.wanted, marker); !common.empty())
+  if (const std::string common{flat::common_prefix_of(page.wanted, marker)}; !common.empty())
     page.wanted.set_after(common + '\xff');
   CO_TRY_STATUS(co_await page.ask(true));
   const auto& uploads = page.answer.object().uploads();
@@ -155,7 +149,7 @@ Task<Response> list_uploads(Call& call) {
     page.add_key("NextKeyMarker", uploads.rbegin()->key()).text("NextUploadIdMarker", uploads.rbegin()->id());
   std::set<std::string> prefixes;
   for (const files::proto::Upload& upload : uploads) {
-    if (std::string common = common_prefix_in(page.wanted, upload.key()); !common.empty()) {
+    if (std::string common{flat::common_prefix_of(page.wanted, upload.key())}; !common.empty()) {
       prefixes.insert(std::move(common));
       continue;
     }
