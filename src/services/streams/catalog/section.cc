@@ -1,6 +1,6 @@
 #include "services/streams/catalog/section.h"
 
-#include "front/groups/group_set_format.h"
+#include "engine/base/parse_proto.h"
 #include "services/streams/catalog/replay.h"
 
 namespace asterism::streams {
@@ -29,7 +29,7 @@ Task<Status> CatalogSection::change(const proto::CatalogChange& change) {
 Result<Bytes> CatalogSection::apply(uint64_t, BytesView command) {
   TRY_STATUS(replay::check_replayed(member_.cluster));
   proto::CatalogChange change;
-  TRY_STATUS(group_set::parse(command, change));
+  TRY_STATUS(parse_into(command, change));
   TRY(schema_, schema_->changed(change));
   return Bytes();
 }
@@ -48,7 +48,7 @@ Status CatalogSection::restore(BytesView snapshot) {
   schema_ = empty;
   if (snapshot.empty()) return {};
   proto::CatalogChange all;
-  TRY_STATUS(group_set::parse(snapshot, all));
+  TRY_STATUS(parse_into(snapshot, all));
   empty->version = all.base_version();
   TRY(schema_, empty->changed(all));
   return {};

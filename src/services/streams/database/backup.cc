@@ -19,14 +19,14 @@ constexpr std::string_view streams_part = "relations";
 Result<Bytes> as_restored(BytesView key, Bytes value, const proto::Sink& written) {
   if (key.starts_with(layout::all_progress)) {
     proto::Progress progress;
-    TRY_STATUS(group_set::parse(value, progress));
+    TRY_STATUS(parse_into(value, progress));
     for (proto::InputProgress& input : *progress.mutable_inputs()) input.clear_topic_id();
     if (written.has_outside() && !written.key().empty()) progress.set_resend_from("");
     return progress.SerializeAsString();
   }
   if (key[0] != layout::sink(0)[0]) return value;
   proto::SinkState sink;
-  TRY_STATUS(group_set::parse(value, sink));
+  TRY_STATUS(parse_into(value, sink));
   sink.clear_topic_id();
   sink.set_shunned_nodes(written.shunned_nodes());
   return sink.SerializeAsString();
@@ -38,7 +38,7 @@ Result<Bytes> without_row_spans(BytesView list) {
   PairListWriter saved;
   for (const auto& [key, value] : pairs) {
     proto::Progress progress;
-    TRY_STATUS(group_set::parse(value.value_or(""), progress));
+    TRY_STATUS(parse_into(value.value_or(""), progress));
     progress.clear_row_spans();
     saved.add(key, progress.SerializeAsString());
   }
@@ -179,7 +179,7 @@ Task<Status> StreamsBackup::check(RestoreOrder order, BackupReader& heads) {
   CO_TRY(const std::optional<BackupRecord> head, co_await heads.next_head());
   if (!head) co_return Status();
   proto::CatalogChange saved;
-  CO_TRY_STATUS(group_set::parse(head->value, saved));
+  CO_TRY_STATUS(parse_into(head->value, saved));
   CO_TRY_STATUS(co_await flows_.catalog.sync());
   CO_TRY_STATUS(check_folders_free(*flows_.catalog.schema(), saved));
   co_return order.replace ? Status() : check_names_free(*flows_.catalog.schema(), saved);
@@ -189,7 +189,7 @@ Task<Status> StreamsBackup::restore(RestoreOrder order, BackupReader& in) {
   CO_TRY(const std::optional<BackupRecord> head, co_await in.next_head());
   if (!head) co_return Status();
   proto::CatalogChange saved;
-  CO_TRY_STATUS(group_set::parse(head->value, saved));
+  CO_TRY_STATUS(parse_into(head->value, saved));
   CO_TRY_STATUS(co_await flows_.catalog.sync());
   CO_TRY_STATUS(check_folders_free(*flows_.catalog.schema(), saved));
   if (!order.replace) CO_TRY_STATUS(check_names_free(*flows_.catalog.schema(), saved));

@@ -29,7 +29,7 @@ Buffer start_limit_field(Duration limit) {
 
 SqlResult<proto::Reply> read_reply(BytesView answer) {
   proto::Reply reply;
-  TRY_STATUS(group_set::parse(answer, reply));
+  TRY_STATUS(parse_into(answer, reply));
   if (reply.has_refusal()) return std::unexpected(SqlError(reply.refusal().state(), reply.refusal().message()));
   return reply;
 }

@@ -21,7 +21,7 @@ Task<SqlResult<bool>> read_first(FlowClient::Opened& opened, int place, BytesVie
     CO_TRY(const Bytes page, co_await range.next());
     CO_TRY(const auto pairs, read_pair_list(page));
     if (pairs.empty()) continue;
-    CO_TRY_STATUS(group_set::parse(pairs.front().value.value_or(""), message));
+    CO_TRY_STATUS(parse_into(pairs.front().value.value_or(""), message));
     co_return true;
   }
   co_return false;

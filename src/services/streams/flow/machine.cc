@@ -18,7 +18,7 @@ Status FlowMachine::load() {
 
 Result<Bytes> FlowMachine::take(BytesView bytes) {
   proto::Command command;
-  TRY_STATUS(group_set::parse(bytes, command));
+  TRY_STATUS(parse_into(bytes, command));
   TRY_STATUS(take_command(command));
   TRY_STATUS(map().write(layout::head(), head_.SerializeAsString()));
   changed_();

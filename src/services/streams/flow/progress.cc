@@ -1,7 +1,7 @@
 #include "services/streams/flow/progress.h"
 
 #include "engine/base/hash.h"
-#include "front/groups/group_set_format.h"
+#include "engine/base/parse_proto.h"
 #include "services/streams/flow/layout.h"
 
 namespace asterism::streams {
@@ -10,7 +10,7 @@ Result<AllProgress> read_progress(const OrderedMap& map) {
   AllProgress all;
   Status parsed;
   TRY_STATUS(map.scan(layout::all_progress, after_prefix(layout::all_progress), [&](BytesView key, BytesView value) {
-    parsed = group_set::parse(value, all[ByteReader(key.substr(layout::all_progress.size())).u64_be()]);
+    parsed = parse_into(value, all[ByteReader(key.substr(layout::all_progress.size())).u64_be()]);
     return parsed.has_value();
   }));
   TRY_STATUS(parsed);

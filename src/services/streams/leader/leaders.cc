@@ -22,7 +22,7 @@ proto::Reply refusal_for(const SqlError& error) {
 Task<Result<proto::Request>> decode_off_core(Compute& compute, Bytes payload) {
   return run_computation(compute, 1ms, [owned = std::move(payload)]() mutable -> Result<proto::Request> {
     proto::Request request;
-    TRY_STATUS(group_set::parse(std::exchange(owned, {}), request));
+    TRY_STATUS(parse_into(std::exchange(owned, {}), request));
     return request;
   });
 }
@@ -91,7 +91,7 @@ Task<Result<Bytes>> FlowLeaders::serve(RpcRequest call) {
   if (call.payload.size() > write_on_core_bytes_max) {
     CO_TRY(request, co_await decode_off_core(flows_.context.compute, std::move(call.payload)));
   } else {
-    CO_TRY_STATUS(group_set::parse(std::exchange(call.payload, {}), request));
+    CO_TRY_STATUS(parse_into(std::exchange(call.payload, {}), request));
   }
   if (request.flow() >= flow_count) co_return fail(ErrorCode::invalid_argument, "there is no flow {}", request.flow());
   if (!is_running_) co_return fail(ErrorCode::unavailable, "the flow's leader does not serve streams");

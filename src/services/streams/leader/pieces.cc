@@ -29,7 +29,7 @@ struct PieceScanner::Job {
     *piece.mutable_next() = request.from();
     if (request.definition().empty()) return {};
     proto::Definition definition;
-    TRY_STATUS(group_set::parse(request.definition(), definition));
+    TRY_STATUS(parse_into(request.definition(), definition));
     TRY(table, Entry::read(std::move(definition)));
     return {};
   }
