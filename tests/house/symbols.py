@@ -7,8 +7,8 @@ import subprocess
 PURE_C = {
     # Compression over memory.
     "LZ4F_compressFrame", "LZ4F_compressFrameBound", "LZ4F_createDecompressionContext", "LZ4F_decompress",
-    "LZ4F_freeDecompressionContext", "LZ4F_isError", "ZSTD_compress", "ZSTD_compressBound", "ZSTD_createDStream",
-    "ZSTD_decompressStream", "ZSTD_freeDStream", "ZSTD_isError", "deflate", "deflateBound", "deflateEnd",
+    "LZ4F_freeDecompressionContext", "LZ4F_isError", "ZSTD_compress", "ZSTD_compressBound",
+    "ZSTD_decompressStream", "ZSTD_isError", "deflate", "deflateBound", "deflateEnd",
     "deflateInit2_", "inflate", "inflateEnd", "inflateInit2_",
     "inflateReset", "uncompress", "ZSTD_createDCtx", "ZSTD_freeDCtx", "ZSTD_DCtx_setParameter", "BZ2_bzDecompress",
     "BZ2_bzDecompressEnd", "BZ2_bzDecompressInit",

@@ -3,9 +3,10 @@ precompile_headers(engine HEADERS ${standard_headers} <google/protobuf/generated
                            <google/protobuf/repeated_field.h>
                    LIBRARIES fmt::fmt OPTIONS ${no_unwinding})
 
+find_package(BZip2 REQUIRED)
 find_library(CCTZ_LIBRARY cctz REQUIRED)
 asterism_folder(base LIBRARIES fmt::fmt ZLIB::ZLIB PkgConfig::xxhash PkgConfig::isal Threads::Threads OpenSSL::Crypto
-                ${CCTZ_LIBRARY})
+                PkgConfig::lz4 PkgConfig::zstd BZip2::BZip2 ${CCTZ_LIBRARY})
 target_link_libraries(asterism_base PRIVATE Boost::json)
 include(zone_files.cmake)
 set(zone_files ${CMAKE_BINARY_DIR}/generated/engine/base/zone_files.cc)

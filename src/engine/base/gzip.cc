@@ -2,19 +2,13 @@
 
 #include <zlib.h>
 
-#include <memory>
-
 #include "engine/base/assert.h"
+#include "engine/base/decompressor.h"
 
 namespace asterism {
-namespace {
-
-constexpr int gzip_window = 15 + 16;
-constexpr size_t step = 256 << 10;
-
-}  // namespace
 
 Bytes gzip(BytesView plain) {
+  constexpr int gzip_window = 16 + MAX_WBITS;
   z_stream stream{};
   ASSERT(deflateInit2(&stream, Z_DEFAULT_COMPRESSION, Z_DEFLATED, gzip_window, 8, Z_DEFAULT_STRATEGY) == Z_OK);
   Bytes out(deflateBound(&stream, plain.size()), '\0');
@@ -29,23 +23,7 @@ Bytes gzip(BytesView plain) {
 }
 
 Result<Bytes> gunzip(BytesView packed, size_t bytes_max) {
-  z_stream stream{};
-  ASSERT(inflateInit2(&stream, gzip_window) == Z_OK);
-  const std::unique_ptr<z_stream, int (*)(z_stream*)> ends(&stream, inflateEnd);
-  stream.next_in = reinterpret_cast<Bytef*>(const_cast<char*>(packed.data()));
-  stream.avail_in = static_cast<uInt>(packed.size());
-  Bytes out;
-  for (int status = Z_OK; status != Z_STREAM_END;) {
-    const size_t before = out.size();
-    out.resize(before + step);
-    stream.next_out = reinterpret_cast<Bytef*>(out.data() + before);
-    stream.avail_out = static_cast<uInt>(step);
-    status = inflate(&stream, Z_NO_FLUSH);
-    if (status != Z_OK && status != Z_STREAM_END) return fail(ErrorCode::corrupt, "compressed data are malformed");
-    out.resize(before + step - stream.avail_out);
-    if (out.size() > bytes_max) return fail(ErrorCode::too_large, "compressed data take more than {} bytes", bytes_max);
-  }
-  return out;
+  return decompress_stream(Decompressor::Format::gzip, packed, bytes_max);
 }
 
 }  // namespace asterism

@@ -1,7 +1,5 @@
-find_package(BZip2 REQUIRED)
 pkg_check_modules(re2 REQUIRED re2)
-asterism_folder(jobs DEPENDS command LIBRARIES protobuf::libprotobuf-lite PkgConfig::zstd ZLIB::ZLIB BZip2::BZip2
-                ${re2_LIBRARIES}
+asterism_folder(jobs DEPENDS command LIBRARIES protobuf::libprotobuf-lite ${re2_LIBRARIES}
                 COLD cli service simulation planner publisher records/schedule records/schedule_table schedule_keeper
                      tasks/trial)
 embed_files(sh asterism::jobs::script)

@@ -1,9 +1,5 @@
 #include "services/jobs/records/lines.h"
 
-#include <bzlib.h>
-#include <zlib.h>
-#include <zstd.h>
-
 #include <algorithm>
 #include <span>
 
@@ -12,78 +8,7 @@
 
 namespace asterism::jobs {
 
-/// A file may consist of several compressed streams.
-class TextDecoder::Decompressor {
- public:
-  virtual ~Decompressor() = default;
-  /// Advances both views. False if the data is damaged.
-  virtual bool run(BytesView& in, std::span<char>& out) = 0;
-  bool between_streams = true;
-};
-
 namespace {
-
-class GzipDecompressor final : public TextDecoder::Decompressor {
- public:
-  /// Reads zlib's format too, which Hadoop's files .deflate have.
-  GzipDecompressor() { inflateInit2(&stream_, 32 + MAX_WBITS); }
-  ~GzipDecompressor() override { inflateEnd(&stream_); }
-  bool run(BytesView& in, std::span<char>& out) override {
-    stream_.next_in = reinterpret_cast<Bytef*>(const_cast<char*>(in.data()));
-    stream_.avail_in = static_cast<uInt>(in.size());
-    stream_.next_out = reinterpret_cast<Bytef*>(out.data());
-    stream_.avail_out = static_cast<uInt>(out.size());
-    const int outcome = inflate(&stream_, Z_NO_FLUSH);
-    in.remove_prefix(in.size() - stream_.avail_in);
-    out = out.last(stream_.avail_out);
-    between_streams = outcome == Z_STREAM_END;
-    return between_streams ? inflateReset(&stream_) == Z_OK : outcome == Z_OK || outcome == Z_BUF_ERROR;
-  }
-
- private:
-  z_stream stream_{};
-};
-
-class Bzip2Decompressor final : public TextDecoder::Decompressor {
- public:
-  Bzip2Decompressor() { BZ2_bzDecompressInit(&stream_, 0, 0); }
-  ~Bzip2Decompressor() override { BZ2_bzDecompressEnd(&stream_); }
-  bool run(BytesView& in, std::span<char>& out) override {
-    stream_.next_in = const_cast<char*>(in.data());
-    stream_.avail_in = static_cast<unsigned>(in.size());
-    stream_.next_out = out.data();
-    stream_.avail_out = static_cast<unsigned>(out.size());
-    const int outcome = BZ2_bzDecompress(&stream_);
-    in.remove_prefix(in.size() - stream_.avail_in);
-    out = out.last(stream_.avail_out);
-    between_streams = outcome == BZ_STREAM_END;
-    if (!between_streams) return outcome == BZ_OK;
-    BZ2_bzDecompressEnd(&stream_);
-    return BZ2_bzDecompressInit(&stream_, 0, 0) == BZ_OK;
-  }
-
- private:
-  bz_stream stream_{};
-};
-
-class ZstdDecompressor final : public TextDecoder::Decompressor {
- public:
-  static constexpr int window_log_max = 25;
-  ZstdDecompressor() { ZSTD_DCtx_setParameter(stream_, ZSTD_d_windowLogMax, window_log_max); }
-  ~ZstdDecompressor() override { ZSTD_freeDCtx(stream_); }
-  bool run(BytesView& in, std::span<char>& out) override {
-    ZSTD_inBuffer from{in.data(), in.size(), 0};
-    ZSTD_outBuffer to{out.data(), out.size(), 0};
-    const size_t outcome = ZSTD_decompressStream(stream_, &to, &from);
-    in.remove_prefix(from.pos);
-    out = out.subspan(to.pos);
-    between_streams = outcome == 0;
-    return ZSTD_isError(outcome) == 0;
-  }
-
- private:
-  ZSTD_DCtx* stream_ = ZSTD_createDCtx();
-};
 
 /// Errors: invalid_argument if a file that begins so is no text in UTF-8 or a similar encoding.
 Status check_is_text(BytesView start) {
@@ -162,12 +87,13 @@ bool TextDecoder::is_compressed(std::string_view path) {
 }
 
 TextDecoder::TextDecoder(std::string_view path, Options options) : cutter_(options.keeps_ends), options_(options) {
-  if (path.ends_with(".gz") || path.ends_with(".deflate")) decompressor_ = std::make_unique<GzipDecompressor>();
-  if (path.ends_with(".zst")) decompressor_ = std::make_unique<ZstdDecompressor>();
-  if (path.ends_with(".bz2")) decompressor_ = std::make_unique<Bzip2Decompressor>();
+  using enum Decompressor::Format;
+  constexpr int zstd_window_bits_max = 25;
+  // Hadoop's .deflate files have zlib's format.
+  if (path.ends_with(".gz") || path.ends_with(".deflate")) decompressor_ = Decompressor::create(gzip_or_zlib);
+  if (path.ends_with(".zst")) decompressor_ = Decompressor::create(zstd, zstd_window_bits_max);
+  if (path.ends_with(".bz2")) decompressor_ = Decompressor::create(bzip2);
 }
-
-TextDecoder::~TextDecoder() = default;
 
 void TextDecoder::feed(Bytes bytes, bool last) {
   input_ = std::move(bytes);
@@ -182,16 +108,16 @@ Result<Bytes> TextDecoder::next() {
     BytesView in = BytesView(input_).substr(taken_);
     std::span<char> out(plain);
     for (bool again = more_output_; (again || !in.empty()) && !out.empty(); again = false)
-      if (!decompressor_->run(in, out))
+      if (!decompressor_->step(in, out))
         return fail(ErrorCode::invalid_argument, "the data is damaged, or not compressed as the file's name says");
     taken_ = input_.size() - in.size();
-    more_output_ = out.empty() && !decompressor_->between_streams;
+    more_output_ = out.empty() && !decompressor_->is_between_streams();
     plain.resize(plain.size() - out.size());
   } else {
     plain = std::exchange(input_, {});
   }
   ended_ = last_ && taken_ == input_.size() && !more_output_;
-  if (ended_ && decompressor_ && !decompressor_->between_streams)
+  if (ended_ && decompressor_ && !decompressor_->is_between_streams())
     return fail(ErrorCode::invalid_argument, "the compressed data is cut off");
   TRY(Bytes lines, cutter_.cut(std::move(plain), ended_));
   if (lines.empty() || !std::exchange(options_.at_start, false)) return lines;

@@ -4,6 +4,7 @@
 #include <memory>
 
 #include "engine/base/bytes.h"
+#include "engine/base/decompressor.h"
 #include "engine/base/result.h"
 
 namespace asterism::jobs {
@@ -50,7 +51,6 @@ class TextDecoder {
   };
 
   TextDecoder(std::string_view path, Options options);
-  ~TextDecoder();
 
   bool needs_input() const { return taken_ == input_.size() && !more_output_ && !last_; }
   bool ended() const { return ended_; }
@@ -58,8 +58,6 @@ class TextDecoder {
   void feed(Bytes bytes, bool last);
   /// About step_bytes of lines, or none. Errors: invalid_argument (damaged, binary, or UTF-16), too_large.
   Result<Bytes> next();
-
-  class Decompressor;
 
  private:
   std::unique_ptr<Decompressor> decompressor_;

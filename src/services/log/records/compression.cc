@@ -2,12 +2,9 @@
 
 #include <lz4frame.h>
 #include <snappy.h>
-#include <zlib.h>
 #include <zstd.h>
 
-#include <memory>
-
-#include "engine/base/assert.h"
+#include "engine/base/decompressor.h"
 #include "engine/base/gzip.h"
 
 namespace asterism::kafka {
@@ -29,66 +26,16 @@ Pieces plain_pieces(BytesView plain) {
   };
 }
 
-/// `go_on(room, size, done)` writes what comes next and sets `done` at the end: it returns the bytes written, or
-/// nothing where the input is malformed.
-template <class GoOn>
-Pieces in_steps(GoOn go_on) {
-  return [go_on = std::move(go_on), room = Bytes(Unpacker::piece_bytes, '\0'),
-          done = false]() mutable -> Result<BytesView> {
-    size_t written = 0;
-    while (written == 0 && !done) {
-      const std::optional<size_t> more = go_on(room.data(), room.size(), done);
-      if (!more) return malformed();
-      written = *more;
-    }
-    return BytesView(room).substr(0, written);
+/// Ignores what follows the first stream.
+Pieces stream_pieces(Decompressor::Format format, BytesView packed) {
+  return [decompressor = Decompressor::create(format), packed, room = Bytes(Unpacker::piece_bytes, '\0'),
+          has_ended = false]() mutable -> Result<BytesView> {
+    if (has_ended) return BytesView();
+    const Result<BytesView> piece = decompressor->read(packed, room);
+    if (!piece) return malformed();
+    has_ended = decompressor->is_between_streams();
+    return *piece;
   };
-}
-
-Pieces gzip_pieces(BytesView packed) {
-  constexpr int gzip_window = 15 + 16;
-  std::unique_ptr<z_stream, void (*)(z_stream*)> stream(new z_stream{}, [](z_stream* ended) {
-    inflateEnd(ended);
-    delete ended;
-  });
-  ASSERT(inflateInit2(stream.get(), gzip_window) == Z_OK);
-  stream->next_in = reinterpret_cast<Bytef*>(const_cast<char*>(packed.data()));
-  stream->avail_in = static_cast<uInt>(packed.size());
-  return in_steps([stream = std::move(stream)](char* to, size_t size, bool& done) -> std::optional<size_t> {
-    stream->next_out = reinterpret_cast<Bytef*>(to);
-    stream->avail_out = static_cast<uInt>(size);
-    const int status = inflate(stream.get(), Z_NO_FLUSH);
-    done = status == Z_STREAM_END;
-    if (!done && status != Z_OK) return std::nullopt;
-    return size - stream->avail_out;
-  });
-}
-
-Pieces lz4_pieces(BytesView packed) {
-  LZ4F_dctx* made = nullptr;
-  ASSERT(!LZ4F_isError(LZ4F_createDecompressionContext(&made, LZ4F_VERSION)));
-  std::unique_ptr<LZ4F_dctx, size_t (*)(LZ4F_dctx*)> context(made, LZ4F_freeDecompressionContext);
-  return in_steps(
-      [context = std::move(context), packed](char* to, size_t size, bool& done) mutable -> std::optional<size_t> {
-        size_t taken = packed.size();
-        const size_t left = LZ4F_decompress(context.get(), to, &size, packed.data(), &taken, nullptr);
-        packed.remove_prefix(taken);
-        done = left == 0;
-        if (LZ4F_isError(left) || (!done && size == 0 && packed.empty())) return std::nullopt;
-        return size;
-      });
-}
-
-Pieces zstd_pieces(BytesView packed) {
-  std::unique_ptr<ZSTD_DStream, size_t (*)(ZSTD_DStream*)> stream(ZSTD_createDStream(), ZSTD_freeDStream);
-  return in_steps([stream = std::move(stream), in = ZSTD_inBuffer{packed.data(), packed.size(), 0}](
-                      char* to, size_t size, bool& done) mutable -> std::optional<size_t> {
-    ZSTD_outBuffer out{to, size, 0};
-    const size_t left = ZSTD_decompressStream(stream.get(), &out, &in);
-    done = left == 0;
-    if (ZSTD_isError(left) || (!done && out.pos == 0 && in.pos == in.size)) return std::nullopt;
-    return out.pos;
-  });
 }
 
 Status unpack_snappy_block(BytesView packed, size_t bytes_max, Bytes& out) {
@@ -122,13 +69,13 @@ Pieces pieces_of(Compression codec, BytesView packed, size_t bytes_max) {
     case Compression::none:
       return plain_pieces(packed);
     case Compression::gzip:
-      return gzip_pieces(packed);
+      return stream_pieces(Decompressor::Format::gzip, packed);
     case Compression::snappy:
       return snappy_pieces(packed, bytes_max);
     case Compression::lz4:
-      return lz4_pieces(packed);
+      return stream_pieces(Decompressor::Format::lz4, packed);
     case Compression::zstd:
-      return zstd_pieces(packed);
+      return stream_pieces(Decompressor::Format::zstd, packed);
   }
   return [] -> Result<BytesView> { return malformed(); };
 }

@@ -1,7 +1,6 @@
 #include "services/streams/iceberg/avro_file.h"
 
-#include <zlib.h>
-
+#include "engine/base/decompressor.h"
 #include "engine/base/hash.h"
 #include "services/streams/records/avro_json.h"
 #include "services/streams/types/jsonb.h"
@@ -49,23 +48,9 @@ std::map<BytesView, BytesView> read_header(ByteReader& in) {
 }
 
 SqlResult<Bytes> inflated(BytesView packed, size_t bytes_max) {
-  z_stream stream{};
-  if (inflateInit2(&stream, -MAX_WBITS) != Z_OK) return sql_error(sqlstate::out_of_memory, "zlib has no memory");
-  stream.next_in = reinterpret_cast<Bytef*>(const_cast<char*>(packed.data()));
-  stream.avail_in = static_cast<uInt>(packed.size());
-  Bytes plain;
-  int status = Z_OK;
-  while (status == Z_OK && plain.size() <= bytes_max) {
-    plain.resize(std::min(2 * plain.size() + packed.size() + 1, bytes_max + 1));
-    stream.next_out = reinterpret_cast<Bytef*>(plain.data() + stream.total_out);
-    stream.avail_out = static_cast<uInt>(plain.size() - stream.total_out);
-    status = inflate(&stream, Z_NO_FLUSH);
-  }
-  plain.resize(stream.total_out);
-  inflateEnd(&stream);
-  if (plain.size() > bytes_max) return avro_too_large();
-  if (status != Z_STREAM_END) return damaged_avro();
-  return plain;
+  Result<Bytes> plain = decompress_stream(Decompressor::Format::deflate, packed, bytes_max);
+  if (!plain) return plain.error().code == ErrorCode::too_large ? avro_too_large() : damaged_avro();
+  return std::move(*plain);
 }
 
 /// A block does not tell where its records end, so it is read as one value of `array_type`.

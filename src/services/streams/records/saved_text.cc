@@ -1,10 +1,6 @@
 #include "services/streams/records/saved_text.h"
 
 #include <utf8proc.h>
-#include <zlib.h>
-#include <zstd.h>
-
-#include "engine/base/assert.h"
 
 namespace asterism::streams {
 
@@ -25,65 +21,6 @@ int32_t code_point_of_1252(uint8_t byte) {
 
 }  // namespace
 
-/// A file may have several members or frames, one after the other.
-class SavedText::Packing {
- public:
-  explicit Packing(bool is_zstd) : zstd_(is_zstd ? ZSTD_createDCtx() : nullptr) {
-    constexpr int gzip_window_bits = 16 + MAX_WBITS;
-    const bool is_ready = is_zstd ? zstd_ != nullptr : inflateInit2(&gzip_, gzip_window_bits) == Z_OK;
-    ASSERT(is_ready);
-    if (is_zstd) ZSTD_DCtx_setParameter(zstd_, ZSTD_d_windowLogMax, zstd_window_bits_max);
-  }
-  Packing(const Packing&) = delete;
-  ~Packing() {
-    if (zstd_ == nullptr) inflateEnd(&gzip_);
-    ZSTD_freeDCtx(zstd_);
-  }
-
-  /// Yields the number of bytes.
-  Result<size_t> unpack(BytesView& packed, char* out) {
-    if (packed.empty() && is_whole) return 0;
-    return zstd_ != nullptr ? unpack_zstd(packed, out) : unpack_gzip(packed, out);
-  }
-
-  bool is_whole = false;
-
- private:
-  Result<size_t> unpack_zstd(BytesView& packed, char* out) {
-    ZSTD_inBuffer from{.src = packed.data(), .size = packed.size(), .pos = 0};
-    ZSTD_outBuffer to{.dst = out, .size = piece_bytes, .pos = 0};
-    const size_t result = ZSTD_decompressStream(zstd_, &to, &from);
-    if (ZSTD_isError(result))
-      return fail(ErrorCode::invalid_argument, "its zstd is damaged, or has a window of more than {} MiB",
-                  1 << (zstd_window_bits_max - 20));
-    packed.remove_prefix(from.pos);
-    is_whole = result == 0;
-    return to.pos;
-  }
-
-  Result<size_t> unpack_gzip(BytesView& packed, char* out) {
-    if (is_whole) inflateReset(&gzip_);
-    const auto offered = static_cast<uInt>(std::min(packed.size(), piece_bytes));
-    gzip_.next_in = reinterpret_cast<Bytef*>(const_cast<char*>(packed.data()));
-    gzip_.avail_in = offered;
-    gzip_.next_out = reinterpret_cast<Bytef*>(out);
-    gzip_.avail_out = piece_bytes;
-    const int result = inflate(&gzip_, Z_NO_FLUSH);
-    if (result != Z_OK && result != Z_STREAM_END && result != Z_BUF_ERROR)
-      return fail(ErrorCode::invalid_argument, "its gzip is damaged");
-    packed.remove_prefix(offered - gzip_.avail_in);
-    is_whole = result == Z_STREAM_END;
-    return piece_bytes - gzip_.avail_out;
-  }
-
-  ZSTD_DCtx* const zstd_;
-  z_stream gzip_{};
-};
-
-SavedText::SavedText(SavedText&&) noexcept = default;
-SavedText& SavedText::operator=(SavedText&&) noexcept = default;
-SavedText::~SavedText() = default;
-
 Result<SavedText> SavedText::create(BytesView begin, bool is_windows_1252) {
   for (const BytesView mark : {BytesView("PK\3\4"),
                                BytesView("\xfd"
@@ -95,9 +32,11 @@ Result<SavedText> SavedText::create(BytesView begin, bool is_windows_1252) {
   SavedText saved;
   saved.is_windows_1252_ = is_windows_1252;
   // The second is a frame that is skipped, with which pzstd begins.
-  const bool is_zstd = begin.starts_with("\x28\xb5\x2f\xfd") || begin.starts_with("\x50\x2a\x4d\x18");
-  if (is_zstd || begin.starts_with("\x1f\x8b"))
-    saved.packing_ = std::make_unique<Packing>(is_zstd);
+  saved.is_zstd_ = begin.starts_with("\x28\xb5\x2f\xfd") || begin.starts_with("\x50\x2a\x4d\x18");
+  if (saved.is_zstd_)
+    saved.decompressor_ = Decompressor::create(Decompressor::Format::zstd, zstd_window_bits_max);
+  else if (begin.starts_with("\x1f\x8b"))
+    saved.decompressor_ = Decompressor::create(Decompressor::Format::gzip);
   else
     saved.find_encoding(begin);
   return saved;
@@ -135,16 +74,32 @@ void SavedText::transcode(Bytes& text) {
   unpacked_.erase(0, at);
 }
 
+/// Writes at most piece_bytes to `out`, and returns their number.
+Result<size_t> SavedText::unpack(BytesView& packed, char* out) {
+  if (packed.empty() && decompressor_->is_between_streams()) return 0;
+  // Empty blocks have no output, so the input of a step is bounded too.
+  const size_t offered = std::min(packed.size(), piece_bytes);
+  BytesView in = packed.substr(0, offered);
+  std::span<char> room(out, piece_bytes);
+  if (!decompressor_->step(in, room)) {
+    if (!is_zstd_) return fail(ErrorCode::invalid_argument, "its gzip is damaged");
+    return fail(ErrorCode::invalid_argument, "its zstd is damaged, or has a window of more than {} MiB",
+                1 << (zstd_window_bits_max - 20));
+  }
+  packed.remove_prefix(offered - in.size());
+  return piece_bytes - room.size();
+}
+
 Result<bool> SavedText::decode(BytesView& saved, Bytes& text) {
   size_t added = std::min(saved.size(), piece_bytes);
-  if (packing_ == nullptr) {
+  if (decompressor_ == nullptr) {
     unpacked_ += saved.substr(0, added);
     saved.remove_prefix(added);
   } else {
     Result<size_t> unpacked = 0;
     const size_t before = unpacked_.size();
     unpacked_.resize_and_overwrite(before + piece_bytes, [&](char* data, size_t) {
-      unpacked = packing_->unpack(saved, data + before);
+      unpacked = unpack(saved, data + before);
       return before + unpacked.value_or(0);
     });
     TRY(added, std::move(unpacked));
@@ -157,7 +112,7 @@ Result<bool> SavedText::decode(BytesView& saved, Bytes& text) {
 Status SavedText::finish(Bytes& text) {
   if (encoding_ == Encoding::unknown) find_encoding(unpacked_);
   transcode(text);
-  if (unpacked_.empty() && (packing_ == nullptr || packing_->is_whole)) return {};
+  if (unpacked_.empty() && (decompressor_ == nullptr || decompressor_->is_between_streams())) return {};
   return fail(ErrorCode::invalid_argument, "it is cut off");
 }
 

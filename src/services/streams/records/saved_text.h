@@ -4,6 +4,7 @@
 #include <memory>
 
 #include "engine/base/bytes.h"
+#include "engine/base/decompressor.h"
 #include "engine/base/result.h"
 
 namespace asterism::streams {
@@ -15,12 +16,9 @@ class SavedText {
 
   /// `begin` is the file's first_bytes, or all of it. Errors: invalid_argument, for formats that are absent.
   static Result<SavedText> create(BytesView begin, bool is_windows_1252);
-  SavedText(SavedText&&) noexcept;
-  SavedText& operator=(SavedText&&) noexcept;
-  ~SavedText();
 
   /// The text is the file as it is.
-  bool is_plain() const { return packing_ == nullptr && encoding_ == Encoding::utf8; }
+  bool is_plain() const { return decompressor_ == nullptr && encoding_ == Encoding::utf8; }
   /// Takes some of `saved` off its front, and appends the text of about piece_bytes at most. Yields whether it may have
   /// more without further bytes. Errors: invalid_argument.
   Result<bool> decode(BytesView& saved, Bytes& text);
@@ -29,14 +27,14 @@ class SavedText {
 
  private:
   enum class Encoding : uint8_t { unknown, utf8, utf16_le, utf16_be, windows_1252 };
-  class Packing;
 
   SavedText() = default;
   void find_encoding(BytesView begin);
+  Result<size_t> unpack(BytesView& packed, char* out);
   void transcode(Bytes& text);
 
-  std::unique_ptr<Packing> packing_;
-  bool is_windows_1252_ = false;
+  std::unique_ptr<Decompressor> decompressor_;
+  bool is_zstd_ = false, is_windows_1252_ = false;
   Encoding encoding_ = Encoding::unknown;
   Bytes unpacked_;  // what transcode() has not taken yet
 };
