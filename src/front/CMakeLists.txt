@@ -1,7 +1,6 @@
 asterism_folder(front DEPENDS cluster LIBRARIES Boost::json OpenSSL::Crypto WITHOUT command formats sql
                 COLD config postgres http/json_members HOT postgres/requests)
-find_library(UTF8PROC_LIBRARY utf8proc REQUIRED)
-target_link_libraries(asterism_front PRIVATE Boost::url ${UTF8PROC_LIBRARY})
+target_link_libraries(asterism_front PRIVATE Boost::url)
 
 # For the folders that follow.
 set(front_headers ${standard_headers} <boost/json.hpp> <google/protobuf/generated_message_util.h>

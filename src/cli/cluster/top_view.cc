@@ -7,6 +7,7 @@
 
 #include "cli/cluster/members.h"
 #include "cli/cluster/short_numbers.h"
+#include "engine/base/utf8.h"
 #include "front/command/busiest.h"
 #include "front/command/output.h"
 
@@ -85,7 +86,7 @@ std::string clipped(std::string_view line, size_t width) {
       continue;
     }
     size_t size = 1;
-    while (i + size < line.size() && (static_cast<unsigned char>(line[i + size]) & 0xc0) == 0x80) ++size;
+    while (i + size < line.size() && is_continuation(line[i + size])) ++size;
     if (shown < width) out += line.substr(i, size);
     ++shown;
     i += size;

@@ -1,11 +1,15 @@
 #include "engine/base/utf8.h"
 
+#include <utf8proc.h>
+
+#include <algorithm>
 #include <cstdint>
 #include <cstring>
 
 namespace asterism {
 
-/// How much of it is well formed, from the front.
+/// How much of it is well formed, from the front. Every text value passes here, so it does not call utf8proc for each
+/// character.
 static size_t well_formed(BytesView text) {
   const auto at = [&](size_t i) { return static_cast<uint8_t>(text[i]); };
   for (size_t i = 0; i < text.size();) {
@@ -29,7 +33,7 @@ static size_t well_formed(BytesView text) {
     const uint8_t high = first == 0xed ? 0x9f : first == 0xf4 ? 0x8f : 0xbf;
     if (at(i + 1) < low || at(i + 1) > high) return i;
     for (size_t k = 2; k <= more; ++k)
-      if ((at(i + k) & 0xc0) != 0x80) return i;
+      if (!is_continuation(text[i + k])) return i;
     i += more + 1;
   }
   return text.size();
@@ -51,8 +55,39 @@ Bytes to_utf8(BytesView text) {
 BytesView cut_utf8(BytesView text, size_t bytes) {
   if (text.size() <= bytes) return text;
   // Text that is not UTF-8 loses no more than the rest of a character.
-  for (int i = 0; i < 3 && bytes > 0 && (static_cast<uint8_t>(text[bytes]) & 0xc0) == 0x80; ++i) --bytes;
+  for (int i = 0; i < 3 && bytes > 0 && is_continuation(text[bytes]); ++i) --bytes;
   return text.substr(0, bytes);
+}
+
+size_t count_characters(BytesView text) { return text.size() - std::ranges::count_if(text, is_continuation); }
+
+BytesView first_characters(BytesView text, size_t count) {
+  if (count >= text.size()) return text;
+  for (size_t i = 0; i < text.size(); ++i) {
+    if (is_continuation(text[i])) continue;
+    if (count == 0) return text.substr(0, i);
+    --count;
+  }
+  return text;
+}
+
+CodePoint take_code_point(BytesView& text) {
+  CodePoint taken;
+  const auto size = utf8proc_iterate(reinterpret_cast<const uint8_t*>(text.data()), std::ssize(text), &taken.value);
+  taken.bytes = text.substr(0, size > 0 ? static_cast<size_t>(size) : 1);
+  text.remove_prefix(taken.bytes.size());
+  return taken;
+}
+
+void append_code_point(Bytes& text, uint32_t code_point) {
+  uint8_t bytes[4];
+  text.append(reinterpret_cast<const char*>(bytes), utf8proc_encode_char(static_cast<int32_t>(code_point), bytes));
+}
+
+Bytes from_latin1(BytesView text) {
+  Bytes out;
+  for (const uint8_t byte : text) append_code_point(out, byte);
+  return out;
 }
 
 }  // namespace asterism

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <vector>
 
+#include "engine/base/utf8.h"
+
 namespace asterism {
 namespace {
 
@@ -20,16 +22,13 @@ constexpr CodePoints mapped_to_nothing[] = {{0xAD},           {0x34F},  {0x1806}
 std::string map_for_saslprep(std::string_view text) {
   std::string mapped;
   while (!text.empty()) {
-    utf8proc_int32_t point = 0;
-    const utf8proc_ssize_t size =
-        utf8proc_iterate(reinterpret_cast<const utf8proc_uint8_t*>(text.data()), std::ssize(text), &point);
-    if (size <= 0) return "";  // no UTF-8
+    const auto [point, bytes] = take_code_point(text);
+    if (point < 0) return "";  // no UTF-8
     const auto has_point = [point](const CodePoints& range) { return range.first <= point && point <= range.last; };
     if (std::ranges::any_of(other_spaces, has_point))
       mapped += ' ';
     else if (std::ranges::none_of(mapped_to_nothing, has_point))
-      mapped += text.substr(0, static_cast<size_t>(size));
-    text.remove_prefix(static_cast<size_t>(size));
+      mapped += bytes;
   }
   return mapped;
 }

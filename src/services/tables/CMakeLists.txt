@@ -1,6 +1,5 @@
-find_library(UTF8PROC_LIBRARY utf8proc REQUIRED)
 asterism_folder(tables DEPENDS command formats
-                LIBRARIES PkgConfig::lz4 PkgConfig::snappy PkgConfig::gmp ${UTF8PROC_LIBRARY}
+                LIBRARIES PkgConfig::lz4 PkgConfig::snappy PkgConfig::gmp
                 COLD cli service simulation cql/describe cql/roles cql/size_estimates cql/plan/plan_indexes
                      cql/plan/plan_schema cql/plan/plan_types cql/plan/plan_views cql/plan/properties
                      cql/plan/table_options cql/plan/tuning_options language/parser_indexes

@@ -119,16 +119,11 @@ class Editor final : public LineEditor {
     if (found.words.size() == 1 && !start.ends_with('.') && !start.ends_with(';')) start += ' ';
     const std::string typed = before.substr(before.size() - std::min(found.replaces, before.size()));
     if (start.size() > typed.size() || (!start.empty() && found.words.size() == 1)) {
-      if (!typed.empty()) el_deletestr(edit, static_cast<int>(characters(typed)));
+      if (!typed.empty()) el_deletestr(edit, static_cast<int>(count_characters(typed)));
       return el_insertstr(edit, start.c_str()) == 0 ? CC_REFRESH : CC_ERROR;
     }
     (void)write_descriptor(1, in_columns(found.words, terminal_columns(1).value_or(80)));
     return CC_REDISPLAY;
-  }
-
-  static size_t characters(std::string_view text) {
-    return static_cast<size_t>(
-        std::ranges::count_if(text, [](char c) { return (static_cast<uint8_t>(c) & 0xc0) != 0x80; }));
   }
 
   Options options_;

@@ -7,6 +7,7 @@
 
 #include <cerrno>
 
+#include "engine/base/utf8.h"
 #include "engine/runtime/real/process.h"
 #include "engine/runtime/real/system_file.h"
 #include "engine/runtime/real/terminal_mode.h"
@@ -60,7 +61,7 @@ Result<std::string> read_hidden_line(const std::string& prompt, size_t bytes_max
       break;
     } else if (c == '\x7f' || c == '\b') {
       // A whole character of UTF-8.
-      while (!line.empty() && (static_cast<unsigned char>(line.back()) & 0xc0) == 0x80) line.pop_back();
+      while (!line.empty() && is_continuation(line.back())) line.pop_back();
       if (!line.empty()) line.pop_back();
     } else if (c == '\x15') {
       line.clear();

@@ -179,13 +179,7 @@ class TermDecoder {
     const BytesView bytes = in_.raw(small ? in_.u8() : in_.u16_be());
     if (latin1 ? bytes.size() > Term::atom_bytes_max : bytes.size() > utf8_atom_bytes_max || !is_utf8(bytes))
       in_.fail();
-    if (!latin1) return std::string(bytes);
-    std::string text;
-    for (const uint8_t c : bytes) {
-      if (c >= 0x80) text += static_cast<char>(0xc0 | c >> 6);
-      text += static_cast<char>(c >= 0x80 ? 0x80 | (c & 0x3f) : c);
-    }
-    return text;
+    return latin1 ? from_latin1(bytes) : std::string(bytes);
   }
 
   std::optional<int64_t> big_integer(size_t bytes) {

@@ -123,8 +123,7 @@ std::string content_disposition(bool is_attachment, std::string_view name) {
   std::string ascii;
   for (const char c : utf8) {
     const auto byte = static_cast<uint8_t>(c);
-    const bool continues_character = (byte & 0xc0) == 0x80;
-    if (!continues_character) ascii += byte < 0x20 || byte > 0x7e || c == '"' || c == '\\' ? '_' : c;
+    if (!is_continuation(c)) ascii += byte < 0x20 || byte > 0x7e || c == '"' || c == '\\' ? '_' : c;
   }
   return fmt::format("{}; filename=\"{}\"; filename*=UTF-8''{}", kind, ascii, percent_encode(utf8));
 }

@@ -14,17 +14,13 @@ namespace {
 
 constexpr uint8_t digests_version = 1;
 
-size_t characters_of(std::string_view text) {
-  return static_cast<size_t>(std::ranges::count_if(text, [](char c) { return (c & 0xc0) != 0x80; }));
-}
-
 Checked<Pairs> check_tags(Pairs tags, size_t tags_max) {
   constexpr size_t key_max = 128, value_max = 256;
   const auto invalid = [](std::string why) { return fault(400, "InvalidTag", std::move(why)); };
   if (tags.size() > tags_max) return invalid(fmt::format("There are at most {} tags.", tags_max));
   std::ranges::sort(tags);
   for (const auto& [key, value] : tags)
-    if (key.empty() || characters_of(key) > key_max || characters_of(value) > value_max || !is_utf8(key + value))
+    if (key.empty() || count_characters(key) > key_max || count_characters(value) > value_max || !is_utf8(key + value))
       return invalid(
           fmt::format("A tag has a key of 1 to {} characters, and a value of up to {}.", key_max, value_max));
   if (std::ranges::adjacent_find(tags, {}, &Pairs::value_type::first) != tags.end())

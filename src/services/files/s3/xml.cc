@@ -11,13 +11,6 @@ namespace {
 
 constexpr std::string_view xml_spaces = " \t\r\n";
 
-void append_code_point(std::string& out, uint32_t code) {
-  const int trailing = code < 0x80 ? 0 : code < 0x800 ? 1 : code < 0x10000 ? 2 : 3;
-  constexpr uint8_t leads[] = {0, 0xc0, 0xe0, 0xf0};
-  out += static_cast<char>(leads[trailing] | code >> (6 * trailing));
-  for (int i = trailing - 1; i >= 0; --i) out += static_cast<char>(0x80 | (code >> (6 * i) & 0x3f));
-}
-
 /// `name`: what stands between '&' and ';'.
 Done append_entity(std::string& out, std::string_view name) {
   constexpr std::pair<std::string_view, char> named[] = {

@@ -6,20 +6,13 @@
 #include <optional>
 
 #include "engine/base/ascii.h"
+#include "engine/base/utf8.h"
 #include "services/keys/script/libraries.h"
 #include "services/keys/script/session.h"
 
 namespace asterism::keys::script {
 
 namespace {
-
-/// As UTF-8.
-void append_code_point(Bytes& text, uint32_t code_point) {
-  constexpr uint8_t first_bytes[] = {0x00, 0xc0, 0xe0, 0xf0};
-  int following = (code_point >= 0x80) + (code_point >= 0x800) + (code_point >= 0x10000);
-  text.push_back(static_cast<char>(first_bytes[following] | code_point >> (6 * following)));
-  while (following-- > 0) text.push_back(static_cast<char>(0x80 | (code_point >> (6 * following) & 0x3f)));
-}
 
 class JsonDecoder {
  public:
@@ -141,15 +134,13 @@ class JsonDecoder {
   }
 
   bool take_unicode_escape(Bytes& string) {
-    const auto is_high_surrogate = [](uint32_t unit) { return (unit & 0xfc00) == 0xd800; };
-    const auto is_low_surrogate = [](uint32_t unit) { return (unit & 0xfc00) == 0xdc00; };
     const std::optional<uint32_t> first = unit_at(at_);
     if (!first || is_low_surrogate(*first)) return false;
     uint32_t code_point = *first;
     if (is_high_surrogate(*first)) {
       const std::optional<uint32_t> second = unit_at(at_ + unit_bytes);
       if (!second || !is_low_surrogate(*second)) return false;
-      code_point = 0x10000 + ((*first & 0x3ff) << 10 | (*second & 0x3ff));
+      code_point = from_surrogates(*first, *second);
       at_ += unit_bytes;
     }
     at_ += unit_bytes;

@@ -8,6 +8,7 @@
 #include <variant>
 
 #include "engine/base/ascii.h"
+#include "engine/base/utf8.h"
 #include "engine/base/work.h"
 #include "front/http/url.h"
 
@@ -441,13 +442,11 @@ uint16_t escaped_unit_at(BytesView text, size_t at) {
 
 /// JSON allows half a pair, which JavaScript writes for a text that is cut within an emoji. Boost.JSON refuses it.
 Bytes without_lone_surrogates(Bytes text) {
-  constexpr uint16_t half_mask = 0xfc00, first_half = 0xd800, second_half = 0xdc00;
   for (size_t at = text.find('\\'); at != Bytes::npos; at = text.find('\\', at + 2)) {
-    const uint16_t half = escaped_unit_at(text, at) & half_mask;
-    const bool is_pair = half == first_half && (escaped_unit_at(text, at + 6) & half_mask) == second_half;
-    if (is_pair) {
+    const uint16_t unit = escaped_unit_at(text, at);
+    if (is_high_surrogate(unit) && is_low_surrogate(escaped_unit_at(text, at + 6))) {
       at += 6;
-    } else if (half == first_half || half == second_half) {
+    } else if (is_high_surrogate(unit) || is_low_surrogate(unit)) {
       text.replace(at + 2, 4, "fffd");
     }
   }

@@ -5,6 +5,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/parse_as.h"
+#include "engine/base/utf8.h"
 #include "front/http/json_members.h"
 #include "services/queues/store/policy.h"
 #include "services/queues/store/records.h"

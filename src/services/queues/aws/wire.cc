@@ -376,10 +376,6 @@ HttpResponse Request::answer(const Fault& refusal, std::string_view request_id) 
   return response;
 }
 
-size_t count_characters(BytesView text) {
-  return std::ranges::count_if(text, [](char c) { return (static_cast<uint8_t>(c) & 0xc0) != 0x80; });
-}
-
 bool is_xml_text(BytesView text) {
   if (!is_utf8(text)) return false;
   for (size_t i = 0; i < text.size(); ++i)

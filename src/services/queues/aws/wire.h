@@ -72,7 +72,5 @@ size_t estimated_bytes(const json::object& result);
 
 /// Whether XML 1.0 has all its characters. Only those may be in a message.
 bool is_xml_text(BytesView text);
-/// Of UTF-8.
-size_t count_characters(BytesView text);
 
 }  // namespace asterism::queues::aws

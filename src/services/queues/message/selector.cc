@@ -260,7 +260,7 @@ Value value_named(const Bytes& name, const Message& message, const Properties& p
 /// Goes back only to the latest %.
 bool like(BytesView text, BytesView pattern) {
   const auto skip_character = [&](size_t at) {
-    for (++at; at < text.size() && (text[at] & 0xc0) == 0x80;) ++at;
+    for (++at; at < text.size() && is_continuation(text[at]);) ++at;
     return at;
   };
   size_t at = 0, next = 0, retry_at = 0, retry_next = BytesView::npos;

@@ -40,12 +40,6 @@ constexpr size_t nesting_max = 16;
 constexpr BytesView java_zero = "\xC0\x80";
 constexpr uint32_t high_surrogate = 0xD800, low_surrogate = 0xDC00, surrogate_mask = 0x3FF, first_paired = 0x10000;
 
-/// `size`: of the encoding, from 2 to 4.
-void append_code_point(Bytes& out, uint32_t point, int size) {
-  out += static_cast<char>(0xFF00U >> size | point >> 6 * (size - 1));
-  for (int i = size - 2; i >= 0; --i) out += static_cast<char>(0x80 | (point >> 6 * i & 0x3F));
-}
-
 /// 0 unless the text has an encoding of that size at that place.
 uint32_t code_point_at(BytesView text, size_t at, size_t size) {
   if (at + size > text.size()) return 0;
@@ -53,7 +47,7 @@ uint32_t code_point_at(BytesView text, size_t at, size_t size) {
   if (std::cmp_not_equal(std::countl_one(lead), size)) return 0;
   uint32_t point = lead & 0x7FU >> size;
   for (const char each : text.substr(at + 1, size - 1)) {
-    if ((each & 0xC0) != 0x80) return 0;
+    if (!is_continuation(each)) return 0;
     point = point << 6 | (each & 0x3F);
   }
   return point;
@@ -61,8 +55,7 @@ uint32_t code_point_at(BytesView text, size_t at, size_t size) {
 
 Bytes text_of_character(uint16_t unit) {
   Bytes text;
-  if (unit < 0x80) return Bytes(1, static_cast<char>(unit));
-  append_code_point(text, unit, unit < 0x800 ? 2 : 3);
+  append_code_point(text, unit);
   return text;
 }
 
@@ -142,12 +135,9 @@ Bytes from_java_utf(BytesView text) {
   if (!text.contains(java_zero.front()) && !text.contains('\xED')) return Bytes(text);
   Bytes out;
   for (size_t at = 0; at < text.size();) {
-    const bool is_pair = (code_point_at(text, at, 3) & ~surrogate_mask) == high_surrogate &&
-                         (code_point_at(text, at + 3, 3) & ~surrogate_mask) == low_surrogate;
-    if (is_pair) {
-      const uint32_t high = code_point_at(text, at, 3) & surrogate_mask;
-      const uint32_t low = code_point_at(text, at + 3, 3) & surrogate_mask;
-      append_code_point(out, first_paired + (high << 10 | low), 4);
+    const uint32_t high = code_point_at(text, at, 3);
+    if (is_high_surrogate(high) && is_low_surrogate(code_point_at(text, at + 3, 3))) {
+      append_code_point(out, from_surrogates(high, code_point_at(text, at + 3, 3)));
       at += 6;
     } else if (text.substr(at).starts_with(java_zero)) {
       out += '\0';
@@ -165,8 +155,8 @@ Bytes to_java_utf(BytesView text) {
   Bytes out;
   for (size_t at = 0; at < text.size(); ++at) {
     if (const uint32_t point = code_point_at(text, at, 4); point >= first_paired && point <= 0x10FFFF) {
-      append_code_point(out, high_surrogate | (point - first_paired) >> 10, 3);
-      append_code_point(out, low_surrogate | (point & surrogate_mask), 3);
+      append_code_point(out, high_surrogate | (point - first_paired) >> 10);
+      append_code_point(out, low_surrogate | (point & surrogate_mask));
       at += 3;
     } else if (text[at] == '\0') {
       out += java_zero;

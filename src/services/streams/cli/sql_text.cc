@@ -4,6 +4,7 @@
 
 #include <boost/json.hpp>
 
+#include "engine/base/utf8.h"
 #include "front/command/ask_nodes.h"
 #include "front/command/output.h"
 #include "front/command/progress_bar.h"
@@ -31,7 +32,7 @@ bool is_sql_number_type(std::string_view type) {
   return std::ranges::find(types, type) != std::end(types);
 }
 
-bool continues_character(std::string_view text, size_t at) { return at < text.size() && (text[at] & 0xc0) == 0x80; }
+bool continues_character(std::string_view text, size_t at) { return at < text.size() && is_continuation(text[at]); }
 
 /// `position` counts characters from 1.
 std::string sql_position_text(const SqlPiece& piece, int64_t position) {

@@ -26,7 +26,7 @@ bool is_all_ascii(std::string_view text) {
 
 std::string mapped(std::string_view text, int32_t (*map)(int32_t)) {
   std::string result;
-  while (!text.empty()) append_character(map(code_point_of(take_character(text))), result);
+  while (!text.empty()) append_code_point(result, map(take_code_point(text).value));
   return result;
 }
 
@@ -40,17 +40,6 @@ std::string_view take_character(std::string_view& text) {
   return character;
 }
 
-int32_t code_point_of(std::string_view character) {
-  int32_t code_point = 0;
-  utf8proc_iterate(reinterpret_cast<const uint8_t*>(character.data()), std::ssize(character), &code_point);
-  return code_point;
-}
-
-void append_character(int32_t code_point, std::string& out) {
-  uint8_t bytes[4];
-  out.append(reinterpret_cast<const char*>(bytes), utf8proc_encode_char(code_point, bytes));
-}
-
 std::string lower_case(std::string_view text) {
   return is_all_ascii(text) ? folded(text) : mapped(text, utf8proc_tolower);
 }
@@ -62,8 +51,8 @@ std::string upper_case(std::string_view text) {
 std::string title_case(std::string_view text) {
   std::string result;
   for (bool is_in_word = false; !text.empty();) {
-    const int32_t code_point = code_point_of(take_character(text));
-    append_character(is_in_word ? utf8proc_tolower(code_point) : upper_of(code_point), result);
+    const int32_t code_point = take_code_point(text).value;
+    append_code_point(result, is_in_word ? utf8proc_tolower(code_point) : upper_of(code_point));
     is_in_word = is_letter_or_digit(code_point);
   }
   return result;

@@ -8,8 +8,6 @@ namespace asterism::streams {
 
 /// Removes the first character of a text that is not empty, and returns its bytes.
 std::string_view take_character(std::string_view& text);
-int32_t code_point_of(std::string_view character);
-void append_character(int32_t code_point, std::string& out);
 
 /// Each character is mapped to one character, whatever its neighbours are.
 std::string lower_case(std::string_view text);

@@ -80,7 +80,8 @@ SqlResult<Value> convert_utf8(const Function&, Arguments in) {
 SqlResult<Value> md5_digits(const Function&, Arguments in) { return text_value(to_hex(md5(in.text(0)))); }
 
 SqlResult<Value> first_code_point(const Function&, Arguments in) {
-  return int64_t{in.text(0).empty() ? 0 : code_point_of(in.text(0))};
+  std::string_view text = in.text(0);
+  return int64_t{text.empty() ? 0 : take_code_point(text).value};
 }
 
 SqlResult<Value> character_of(const Function&, Arguments in) {
@@ -92,7 +93,7 @@ SqlResult<Value> character_of(const Function&, Arguments in) {
   if (code >= 0xd800 && code < 0xe000)
     return sql_error(sqlstate::program_limit_exceeded, "requested character not valid for encoding: {}", code);
   std::string text;
-  append_character(static_cast<int32_t>(code), text);
+  append_code_point(text, static_cast<int32_t>(code));
   return text_value(text);
 }
 

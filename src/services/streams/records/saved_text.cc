@@ -1,17 +1,12 @@
 #include "services/streams/records/saved_text.h"
 
-#include <utf8proc.h>
+#include "engine/base/utf8.h"
 
 namespace asterism::streams {
 
 namespace {
 
 constexpr int zstd_window_bits_max = 25;
-
-void append_code_point(int32_t code, Bytes& text) {
-  utf8proc_uint8_t bytes[4];
-  text.append(reinterpret_cast<const char*>(bytes), static_cast<size_t>(utf8proc_encode_char(code, bytes)));
-}
 
 int32_t code_point_of_1252(uint8_t byte) {
   constexpr std::u16string_view from_0x80 = u"€\x81‚ƒ„…†‡ˆ‰Š‹Œ\x8dŽ\x8f\x90‘’“”•–—˜™š›œ\x9džŸ";
@@ -56,7 +51,7 @@ void SavedText::find_encoding(BytesView begin) {
 void SavedText::transcode(Bytes& text) {
   if (encoding_ == Encoding::utf8) text += unpacked_;
   if (encoding_ == Encoding::windows_1252)
-    for (const char byte : unpacked_) append_code_point(code_point_of_1252(static_cast<uint8_t>(byte)), text);
+    for (const char byte : unpacked_) append_code_point(text, code_point_of_1252(static_cast<uint8_t>(byte)));
   if (encoding_ == Encoding::utf8 || encoding_ == Encoding::windows_1252) return unpacked_.clear();
   const auto unit_at = [&](size_t at) -> int32_t {
     const char* bytes = unpacked_.data() + at;
@@ -65,11 +60,10 @@ void SavedText::transcode(Bytes& text) {
   size_t at = 0;
   for (; at + 2 <= unpacked_.size(); at += 2) {
     int32_t code = unit_at(at);
-    const bool is_high = (code & 0xfc00) == 0xd800;
+    const bool is_high = is_high_surrogate(code);
     if (is_high && at + 4 > unpacked_.size()) break;
-    if (is_high && (unit_at(at + 2) & 0xfc00) == 0xdc00)
-      code = 0x10000 + ((code & 0x3ff) << 10) + (unit_at(at += 2) & 0x3ff);
-    append_code_point(code, text);
+    if (is_high && is_low_surrogate(unit_at(at + 2))) code = from_surrogates(code, unit_at(at += 2));
+    append_code_point(text, code);
   }
   unpacked_.erase(0, at);
 }

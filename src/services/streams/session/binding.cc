@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "engine/base/utf8.h"
 #include "services/streams/session/asyncpg_queries.h"
 #include "services/streams/session/session_catalog.h"
 #include "services/streams/types/work_meter.h"
@@ -15,8 +16,7 @@ constexpr size_t syntax_bytes_per_byte = 24;
 
 std::unexpected<SqlError> located_in(const Script& script, SqlError error) {
   const std::string_view before = std::string_view(script.text).substr(0, error.position);
-  const auto characters = std::ranges::count_if(before, [](char c) { return (c & 0xC0) != 0x80; });
-  error.position = characters + (error.position - before.size());
+  error.position = count_characters(before) + (error.position - before.size());
   return std::unexpected(std::move(error));
 }
 

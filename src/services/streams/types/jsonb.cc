@@ -1,9 +1,8 @@
 #include "services/streams/types/jsonb.h"
 
-#include <utf8proc.h>
-
 #include <map>
 
+#include "engine/base/utf8.h"
 #include "services/streams/types/value.h"
 #include "services/streams/types/work_meter.h"
 
@@ -36,17 +35,15 @@ int32_t take_code_unit(Scanner& in) {
 
 /// Takes what follows "\u".
 SqlStatus take_unicode_escape(Scanner& in, std::string& out) {
-  constexpr int32_t high_surrogates = 0xd800, low_surrogates = 0xdc00, surrogates_end = 0xe000;
   int32_t code = take_code_unit(in);
   if (code == 0) return sql_error(sqlstate::untranslatable_character, "unsupported Unicode escape sequence");
-  if (code < 0 || (code >= low_surrogates && code < surrogates_end)) return invalid_json();
-  if (code >= high_surrogates && code < low_surrogates) {
+  if (code < 0 || is_low_surrogate(code)) return invalid_json();
+  if (is_high_surrogate(code)) {
     const int32_t low = in.take('\\') && in.take('u') ? take_code_unit(in) : -1;
-    if (low < low_surrogates || low >= surrogates_end) return invalid_json();
-    code = 0x10000 + ((code - high_surrogates) << 10) + (low - low_surrogates);
+    if (!is_low_surrogate(low)) return invalid_json();
+    code = from_surrogates(code, low);
   }
-  utf8proc_uint8_t bytes[4];
-  out.append(reinterpret_cast<const char*>(bytes), utf8proc_encode_char(code, bytes));
+  append_code_point(out, code);
   return {};
 }
 

@@ -1,6 +1,5 @@
 #include "services/streams/types/scan.h"
 
-#include "engine/base/utf8.h"
 #include "services/streams/types/value.h"
 
 namespace asterism::streams {
@@ -37,22 +36,6 @@ double fraction_of(std::string_view digits) {
     denominator *= 10;
   }
   return static_cast<double>(numerator) / static_cast<double>(denominator);
-}
-
-size_t count_characters(std::string_view text) {
-  size_t count = 0;
-  for (const char c : text) count += is_continuation(c) ? 0 : 1;
-  return count;
-}
-
-std::string_view first_characters(std::string_view text, size_t count) {
-  if (count >= text.size()) return text;
-  for (size_t i = 0; i < text.size(); ++i) {
-    if (is_continuation(text[i])) continue;
-    if (count == 0) return text.substr(0, i);
-    --count;
-  }
-  return text;
 }
 
 SqlStatus check_text(std::string_view bytes) {

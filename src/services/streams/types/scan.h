@@ -2,6 +2,7 @@
 #pragma once
 
 #include "engine/base/ascii.h"
+#include "engine/base/utf8.h"
 #include "services/streams/types/error.h"
 #include "services/streams/types/type.h"
 
@@ -9,8 +10,6 @@ namespace asterism::streams {
 
 constexpr bool is_white_space(char c) { return c == ' ' || (c >= '\t' && c <= '\r'); }
 constexpr bool is_ascii_letter(char c) { return to_lower(c) >= 'a' && to_lower(c) <= 'z'; }
-/// Whether the byte is not the first of its character in UTF-8.
-constexpr bool is_continuation(char c) { return (c & 0xc0) == 0x80; }
 
 /// -1 if it is no hexadecimal digit.
 constexpr int hex_digit_value(char c) {
@@ -64,11 +63,6 @@ constexpr int64_t capped_value_of(std::string_view digits) {
 
 /// The value of the digits after a decimal point.
 double fraction_of(std::string_view digits);
-
-/// These two take UTF-8.
-size_t count_characters(std::string_view text);
-/// All of the text if it has fewer.
-std::string_view first_characters(std::string_view text, size_t count);
 
 /// Whether the bytes can be a value of type text. Errors: character_not_in_repertoire, program_limit_exceeded.
 SqlStatus check_text(std::string_view bytes);

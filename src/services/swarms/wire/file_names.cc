@@ -12,15 +12,6 @@ constexpr size_t extension_bytes_max = 16;
 
 static bool is_unsafe_letter(unsigned char letter) { return letter < ' ' || letter == 0x7f || letter == '/'; }
 
-static std::string from_latin1(std::string_view name) {
-  std::string text;
-  for (const unsigned char letter : name) {
-    if (letter >= 0x80) text += static_cast<char>(0xc0 | letter >> 6);
-    text += static_cast<char>(letter < 0x80 ? letter : 0x80 | (letter & 0x3f));
-  }
-  return text;
-}
-
 /// Inserts `mark` before the extension, and cuts the stem so that the name is not too long.
 static std::string fit_name(std::string_view name, std::string_view mark) {
   const size_t dot = name.rfind('.');

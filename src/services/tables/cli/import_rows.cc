@@ -16,20 +16,7 @@ constexpr Duration input_wait = 100ms;
 constexpr size_t mark_bytes_max = 4;
 
 /// The bytes as text: invalid UTF-8 becomes one character a byte.
-std::string as_text(std::string_view raw) {
-  if (tables::validate(tables::TypeKind::text, raw)) return std::string(raw);
-  std::string out;
-  for (char c : raw) {
-    const auto byte = static_cast<uint8_t>(c);
-    if (byte < 0x80) {
-      out += c;
-    } else {
-      out += static_cast<char>(0xC0 | (byte >> 6));
-      out += static_cast<char>(0x80 | (byte & 0x3F));
-    }
-  }
-  return out;
-}
+std::string as_text(std::string_view raw) { return is_utf8(raw) ? std::string(raw) : from_latin1(raw); }
 
 std::string line_of(const std::vector<CsvField>& fields, CsvDialect dialect) {
   std::string line;

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <array>
 
+#include "engine/base/utf8.h"
 #include "engine/base/work.h"
 
 namespace asterism::cql {
@@ -92,7 +93,7 @@ void Lexer::count_lines(size_t from, size_t to) {
 /// Of the UTF-8 character that is next.
 size_t Lexer::character_size() const {
   size_t size = 1;
-  while (size < 4 && (static_cast<uint8_t>(at(offset_ + size)) & 0xc0) == 0x80) ++size;
+  while (size < 4 && is_continuation(at(offset_ + size))) ++size;
   return size;
 }
 

@@ -17,10 +17,6 @@ std::string_view as_written(const Token& token) {
   return cut_utf8(token.text, shown_most);
 }
 
-size_t characters_in(std::string_view text) {
-  return static_cast<size_t>(std::ranges::count_if(text, [](char c) { return (c & 0xc0) != 0x80; }));
-}
-
 /// The token in quotes. One that is a character beyond ASCII has its number as well: many of them look like a quote or
 /// a space, or like nothing.
 std::string quoted(const Token& token) {
@@ -80,7 +76,7 @@ bool Parser::refuse(ErrorCode code, std::string_view what, const Position& at) {
   // People count characters, and tokens bytes.
   std::string_view line = text_;
   for (uint32_t before = 1; before < at.line; ++before) line.remove_prefix(line.find('\n') + 1);
-  error_ = {code, fmt::format("line {}:{} {}", at.line, characters_in(line.substr(0, at.column - 1)), what)};
+  error_ = {code, fmt::format("line {}:{} {}", at.line, count_characters(line.substr(0, at.column - 1)), what)};
   return false;
 }
 
@@ -111,7 +107,7 @@ std::string Parser::snippet() const {
   size_t from = count == 0 ? token_start : count < words ? starts[0] : starts[count % words];
   if (token_start - from > shown_most) {
     from = token_start - shown_most;
-    while ((text_[from] & 0xc0) == 0x80) ++from;
+    while (is_continuation(text_[from])) ++from;
   }
   std::string result = from == 0 ? "" : "...";
   for (char c : text_.substr(from, token_start - from)) {

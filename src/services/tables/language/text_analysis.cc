@@ -9,6 +9,7 @@
 #include <span>
 
 #include "engine/base/ascii.h"
+#include "engine/base/utf8.h"
 
 namespace asterism::tables {
 
@@ -25,33 +26,18 @@ constexpr std::pair<char32_t, std::string_view> ascii_equivalents[] = {
     {U'Þ', "TH"}, {U'þ', "th"}, {U'‘', "'"},  {U'’', "'"},  {U'‚', "'"},  {U'‹', "'"},  {U'›', "'"}, {U'“', "\""},
     {U'”', "\""}, {U'„', "\""}, {U'«', "\""}, {U'»', "\""}, {U'‐', "-"},  {U'‒', "-"},  {U'–', "-"}, {U'—', "-"}};
 
-struct Character {
-  int32_t point = -1;  // -1: a byte that is not UTF-8
-  BytesView bytes;
-};
-
 const uint8_t* unsigned_data(BytesView text) { return reinterpret_cast<const uint8_t*>(text.data()); }
-
-Character take_character(BytesView& text) {
-  Character taken;
-  const utf8proc_ssize_t size = utf8proc_iterate(unsigned_data(text), std::ssize(text), &taken.point);
-  taken.bytes = text.substr(0, size > 0 ? static_cast<size_t>(size) : 1);
-  text.remove_prefix(taken.bytes.size());
-  return taken;
-}
 
 Bytes lower_case(BytesView text) {
   Bytes lower;
   lower.reserve(text.size());
   while (!text.empty()) {
-    const auto [point, bytes] = take_character(text);
+    const auto [point, bytes] = take_code_point(text);
     if (bytes.size() == 1) {
       lower.push_back(to_lower(bytes.front()));
       continue;
     }
-    std::array<uint8_t, 4> encoded{};
-    const utf8proc_ssize_t size = utf8proc_encode_char(point == U'ς' ? U'σ' : utf8proc_tolower(point), encoded.data());
-    lower.append(encoded.begin(), encoded.begin() + size);
+    append_code_point(lower, point == U'ς' ? U'σ' : utf8proc_tolower(point));
   }
   return lower;
 }
@@ -65,7 +51,7 @@ bool is_mark(int32_t point) {
 BytesView take_stream_safe(BytesView& text) {
   const BytesView whole = text;
   for (size_t marks = 0; !text.empty() && marks < marks_in_a_row_max;)
-    marks = is_mark(take_character(text).point) ? marks + 1 : 0;
+    marks = is_mark(take_code_point(text).value) ? marks + 1 : 0;
   return whole.substr(0, whole.size() - text.size());
 }
 
@@ -106,7 +92,7 @@ Bytes ascii_equivalent(int32_t point) {
 Bytes folded_to_ascii(BytesView text) {
   Bytes out;
   while (!text.empty()) {
-    const auto [point, bytes] = take_character(text);
+    const auto [point, bytes] = take_code_point(text);
     const Bytes ascii = bytes.size() == 1 ? Bytes() : ascii_equivalent(point);
     out += ascii.empty() ? bytes : BytesView(ascii);
   }

@@ -5,6 +5,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/digest.h"
+#include "engine/base/utf8.h"
 #include "services/tables/language/duration.h"
 #include "services/tables/language/literal.h"
 
@@ -57,27 +58,25 @@ Answer<Overloads> replacing_mask_function(const Call& call) {
   return Overloads{make_function(call.name, {type, type}, type, body)};
 }
 
-bool starts_character(char byte) { return (byte & 0xc0) != 0x80; }
-
 /// The values are the text, the numbers of characters before and behind its inner part, and optionally the padding.
 Answer<MaybeBytes> mask_characters(const DataType& type, bool inner, Values values) {
   const BytesView padding = values.size() > 3 && values[3] ? *values[3] : "*";
-  if (std::ranges::count_if(padding, starts_character) != 1 || !validate(type, padding)) {
+  if (count_characters(padding) != 1 || !validate(type, padding)) {
     return invalid("The padding argument should be a single character of type {}", type.to_string());
   }
   if (!values[0]) return std::nullopt;
   const BytesView text = *values[0];
   const auto count = [](MaybeView value) { return is_missing(TypeKind::int_, value) ? 0 : load_integer(*value); };
   const int64_t begin = count(values[1]);
-  const int64_t end = std::ranges::count_if(text, starts_character) - count(values[2]);
+  const int64_t end = static_cast<int64_t>(count_characters(text)) - count(values[2]);
   Bytes masked;
   int64_t position = -1;
   for (const char byte : text) {
-    if (starts_character(byte)) ++position;
+    if (!is_continuation(byte)) ++position;
     const bool is_inside = position >= begin && position < end;
     if (is_inside != inner) {
       masked += byte;
-    } else if (starts_character(byte)) {
+    } else if (!is_continuation(byte)) {
       masked += padding;
       TRY_STATUS(check_computed_size(masked.size()));
     }
