@@ -5,6 +5,7 @@
 #include "cli/backup/backup_retention.h"
 #include "cli/backup/backup_run.h"
 #include "cli/backup/commands.h"
+#include "engine/base/calendar.h"
 #include "front/command/output.h"
 #include "front/command/run_task.h"
 #include "front/service/services.h"
@@ -25,15 +26,7 @@ struct BackupOptions {
 };
 
 /// "2026-11-23T05:10:51Z"
-std::string backup_time(int64_t us) {
-  const std::chrono::sys_seconds time{std::chrono::seconds(us / 1'000'000)};
-  const auto day = std::chrono::floor<std::chrono::days>(time);
-  const std::chrono::year_month_day date(day);
-  const std::chrono::hh_mm_ss clock(time - day);
-  return fmt::format("{}-{:02}-{:02}T{:02}:{:02}:{:02}Z", static_cast<int>(date.year()),
-                     static_cast<unsigned>(date.month()), static_cast<unsigned>(date.day()), clock.hours().count(),
-                     clock.minutes().count(), clock.seconds().count());
-}
+std::string backup_time(int64_t us) { return format_utc("%Y-%m-%dT%H:%M:%SZ", {us}); }
 
 boost::json::object describe_backup(const BackupManifest& manifest) {
   return {{"backup", manifest.number},

@@ -1,10 +1,13 @@
 #include "engine/base/calendar.h"
 
+#include <arpa/inet.h>
+#include <cctz/time_zone.h>
 #include <fmt/format.h>
 
 #include <array>
 
 #include "engine/base/ascii.h"
+#include "engine/base/civil_date.h"
 #include "engine/base/zones.h"
 
 namespace asterism {
@@ -32,37 +35,17 @@ bool take(std::string_view& text, char c) {
   return true;
 }
 
-bool is_leap(int64_t year) { return year % 4 == 0 && (year % 100 != 0 || year % 400 == 0); }
-
-int64_t month_days(int64_t year, int64_t month) {
-  constexpr std::array<int, 12> days = {31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31};
-  return days[static_cast<size_t>(month - 1)] + (month == 2 && is_leap(year) ? 1 : 0);
-}
-
-/// Days since 1970-01-01, by Howard Hinnant's days_from_civil: it counts years from March, in eras of 400 years.
-int64_t days_of(int64_t year, int64_t month, int64_t day) {
-  if (month <= 2) --year;
-  int64_t era = (year >= 0 ? year : year - 399) / 400;
-  int64_t year_of_era = year - era * 400;
-  int64_t day_of_year = (153 * (month + (month > 2 ? -3 : 9)) + 2) / 5 + day - 1;
-  int64_t day_of_era = year_of_era * 365 + year_of_era / 4 - year_of_era / 100 + day_of_year;
-  return era * 146097 + day_of_era - 719468;
-}
-
 bool take_date(std::string_view& text, int64_t& days) {
   bool negative = take(text, '-');
-  int64_t year = 0;
-  int64_t month = 0;
-  int64_t day = 0;
-  if (!take_digits(text, 1, 7, year) || !take(text, '-') || !take_digits(text, 1, 2, month) || !take(text, '-') ||
-      !take_digits(text, 1, 2, day)) {
+  CivilDate date;
+  if (!take_digits(text, 1, 7, date.year) || !take(text, '-') || !take_digits(text, 1, 2, date.month) ||
+      !take(text, '-') || !take_digits(text, 1, 2, date.day)) {
     return false;
   }
-  if (negative) year = -year;
-  if (year > max_year || year < -max_year || month < 1 || month > 12 || day < 1 || day > month_days(year, month)) {
-    return false;
-  }
-  days = days_of(year, month, day);
+  if (date.year > max_year) return false;
+  if (negative) date.year = -date.year;
+  if (!date.exists()) return false;
+  days = days_since_1970(date);
   return true;
 }
 
@@ -126,8 +109,7 @@ bool take_zone(std::string_view& text, int64_t local_ms, int64_t& offset_ms) {
   return true;
 }
 
-int64_t floor_divide(int64_t value, int64_t by) { return value / by - (value % by < 0 ? 1 : 0); }
-
+/// Unlike inet_pton, it accepts leading zeros, as Cassandra does.
 std::optional<Bytes> parse_inet4(std::string_view text) {
   Bytes bytes;
   for (int i = 0; i < 4; ++i) {
@@ -139,31 +121,6 @@ std::optional<Bytes> parse_inet4(std::string_view text) {
   return bytes;
 }
 
-/// Groups up to the end or to "::"; the last may be dotted IPv4.
-bool take_groups(std::string_view text, Bytes& out) {
-  if (text.empty()) return true;
-  while (true) {
-    size_t colon = text.find(':');
-    std::string_view group = text.substr(0, colon);
-    if (colon == std::string_view::npos && group.find('.') != std::string_view::npos) {
-      auto tail = parse_inet4(group);
-      if (tail) out += *tail;
-      return tail.has_value();
-    }
-    if (group.empty() || group.size() > 4 || out.size() >= 16) return false;
-    unsigned value = 0;
-    for (char c : group) {
-      char folded = static_cast<char>(c | 0x20);
-      bool letter = folded >= 'a' && folded <= 'f';
-      if (!is_digit(c) && !letter) return false;
-      value = value * 16 + static_cast<unsigned>(letter ? folded - 'a' + 10 : c - '0');
-    }
-    ByteWriter(out).u16_be(static_cast<uint16_t>(value));
-    if (colon == std::string_view::npos) return true;
-    text.remove_prefix(colon + 1);
-  }
-}
-
 }  // namespace
 
 std::optional<int64_t> parse_date(std::string_view text) {
@@ -172,34 +129,12 @@ std::optional<int64_t> parse_date(std::string_view text) {
   return days;
 }
 
-namespace {
-
-struct CivilDate {
-  int64_t year, month, day;
-};
-
-/// Howard Hinnant's civil_from_days, from "chrono-Compatible Low-Level Date Algorithms" (public domain).
-CivilDate civil_date(int64_t days) {
-  days += 719468;
-  int64_t era = floor_divide(days, 146097);
-  int64_t day_of_era = days - era * 146097;
-  int64_t year_of_era = (day_of_era - day_of_era / 1460 + day_of_era / 36524 - day_of_era / 146096) / 365;
-  int64_t day_of_year = day_of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
-  int64_t shifted = (5 * day_of_year + 2) / 153;
-  int64_t day = day_of_year - (153 * shifted + 2) / 5 + 1;
-  int64_t month = shifted < 10 ? shifted + 3 : shifted - 9;
-  int64_t year = year_of_era + era * 400 + (month <= 2 ? 1 : 0);
-  return {.year = year, .month = month, .day = day};
-}
-
-}  // namespace
-
 int64_t add_months(int64_t days, int64_t months) {
   const CivilDate date = civil_date(days);
   const int64_t since_year_zero = date.year * 12 + date.month - 1 + months;
   const int64_t year = floor_divide(since_year_zero, 12);
   const int64_t month = since_year_zero - year * 12 + 1;
-  return days_of(year, month, std::min(date.day, month_days(year, month)));
+  return days_since_1970({.year = year, .month = month, .day = std::min(date.day, days_in_month(year, month))});
 }
 
 std::string print_date(int64_t days) {
@@ -242,25 +177,27 @@ std::optional<int64_t> parse_timestamp(std::string_view text) {
 
 std::string print_timestamp(int64_t milliseconds) {
   int64_t days = floor_divide(milliseconds, day_ms);
-  int64_t rest = (milliseconds % day_ms + day_ms) % day_ms;
+  int64_t rest = floor_modulo(milliseconds, day_ms);
   return fmt::format("{}T{:02}:{:02}:{:02}.{:03}Z", print_date(days), rest / 3'600'000, rest / 60'000 % 60,
                      rest / 1000 % 60, rest % 1000);
 }
 
+std::string format_utc(const std::string& pattern, WallTime time) {
+  return cctz::format(pattern, cctz::time_point<std::chrono::microseconds>(std::chrono::microseconds(time.us)),
+                      cctz::utc_time_zone());
+}
+
+std::optional<WallTime> parse_utc(const std::string& pattern, std::string_view text) {
+  cctz::time_point<std::chrono::microseconds> time;
+  if (text.contains('\0') || !cctz::parse(pattern, std::string(text), cctz::utc_time_zone(), &time))
+    return std::nullopt;
+  return WallTime{time.time_since_epoch().count()};
+}
+
 std::optional<Bytes> parse_inet(std::string_view text) {
   if (text.find(':') == std::string_view::npos) return parse_inet4(text);
-  Bytes bytes;
-  size_t gap = text.find("::");
-  if (gap == std::string_view::npos) {
-    if (!take_groups(text, bytes) || bytes.size() != 16) return std::nullopt;
-  } else {
-    Bytes tail;
-    std::string_view head = text.substr(0, gap);
-    if (head.find('.') != std::string_view::npos || !take_groups(head, bytes)) return std::nullopt;
-    if (!take_groups(text.substr(gap + 2), tail) || bytes.size() + tail.size() > 14) return std::nullopt;
-    bytes.append(16 - bytes.size() - tail.size(), '\0');
-    bytes += tail;
-  }
+  Bytes bytes(sizeof(in6_addr), '\0');
+  if (text.contains('\0') || inet_pton(AF_INET6, std::string(text).c_str(), bytes.data()) != 1) return std::nullopt;
   constexpr std::string_view mapped("\0\0\0\0\0\0\0\0\0\0\xff\xff", 12);
   if (bytes.starts_with(mapped)) return bytes.substr(12);
   return bytes;

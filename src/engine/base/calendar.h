@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "engine/base/bytes.h"
+#include "engine/base/time.h"
 
 namespace asterism {
 
@@ -29,6 +30,11 @@ std::string print_time(int64_t nanoseconds);
 std::optional<int64_t> parse_timestamp(std::string_view text);
 /// yyyy-mm-ddThh:mm:ss.mmmZ
 std::string print_timestamp(int64_t milliseconds);
+
+/// Writes and reads other forms, by a pattern of cctz, which extends strftime's. A pattern for reading must take the
+/// year as %E4Y, since a later year could overflow.
+std::string format_utc(const std::string& pattern, WallTime time);
+std::optional<WallTime> parse_utc(const std::string& pattern, std::string_view text);
 
 /// Dotted IPv4 to 4 bytes, IPv6 to 16; IPv4-mapped IPv6 becomes IPv4. Prints IPv6 as RFC 5952 says.
 std::optional<Bytes> parse_inet(std::string_view text);

@@ -6,6 +6,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/base64.h"
+#include "engine/base/calendar.h"
 #include "engine/base/digest.h"
 #include "front/access/chosen_secret.h"
 
@@ -125,17 +126,7 @@ std::string AwsSignature::compute(const HttpRequest& request, BytesView secret) 
 }
 
 std::string iso_time(WallTime time, bool is_extended) {
-  const std::chrono::sys_time<std::chrono::milliseconds> at(time.us / 1000 * 1ms);
-  const auto midnight = std::chrono::floor<std::chrono::days>(at);
-  const std::chrono::year_month_day date(midnight);
-  const std::chrono::hh_mm_ss clock(at - midnight);
-  const std::string text = fmt::format("{:04}-{:02}-{:02}T{:02}:{:02}:{:02}", static_cast<int>(date.year()),
-                                       static_cast<unsigned>(date.month()), static_cast<unsigned>(date.day()),
-                                       clock.hours().count(), clock.minutes().count(), clock.seconds().count());
-  if (is_extended) return fmt::format("{}.{:03}Z", text, clock.subseconds().count());
-  std::string basic = text + 'Z';
-  std::erase_if(basic, [](char c) { return c == '-' || c == ':'; });
-  return basic;
+  return is_extended ? print_timestamp(time.us / 1000) : format_utc("%E4Y%m%dT%H%M%SZ", time);
 }
 
 }  // namespace asterism

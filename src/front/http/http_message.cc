@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <chrono>
 
+#include "engine/base/calendar.h"
 #include "front/http/own_host_names.h"
 
 namespace asterism {
@@ -13,22 +14,6 @@ const std::string* find_named(const HttpHeaders& headers, std::string_view name)
   for (const auto& [key, value] : headers)
     if (equals_folded(key, name)) return &value;
   return nullptr;
-}
-
-/// IMF-fixdate, RFC 9110 5.6.7.
-std::string http_date(WallTime now) {
-  using namespace std::chrono;
-  static constexpr const char* days[] = {"Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"};
-  static constexpr const char* months[] = {"Jan", "Feb", "Mar", "Apr", "May", "Jun",
-                                           "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"};
-  const sys_time<microseconds> time{microseconds(now.us)};
-  const auto day = floor<std::chrono::days>(time);
-  const year_month_day date(day);
-  const auto seconds_of_day = floor<seconds>(time - day).count();
-  return fmt::format("{}, {:02} {} {} {:02}:{:02}:{:02} GMT", days[weekday(day).c_encoding()],
-                     static_cast<unsigned>(date.day()), months[static_cast<unsigned>(date.month()) - 1],
-                     static_cast<int>(date.year()), seconds_of_day / 3600, seconds_of_day / 60 % 60,
-                     seconds_of_day % 60);
 }
 
 void put_header(Bytes& out, std::string_view name, std::string_view value) {
@@ -44,6 +29,22 @@ int hex_digit(char c) {
 }
 
 }  // namespace
+
+// Every response has a date, and format_utc() is slower.
+std::string http_time(WallTime now) {
+  using namespace std::chrono;
+  static constexpr const char* days[] = {"Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"};
+  static constexpr const char* months[] = {"Jan", "Feb", "Mar", "Apr", "May", "Jun",
+                                           "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"};
+  const sys_time<microseconds> time{microseconds(now.us)};
+  const auto day = floor<std::chrono::days>(time);
+  const year_month_day date(day);
+  const auto seconds_of_day = floor<seconds>(time - day).count();
+  return fmt::format("{}, {:02} {} {:04} {:02}:{:02}:{:02} GMT", days[weekday(day).c_encoding()],
+                     static_cast<unsigned>(date.day()), months[static_cast<unsigned>(date.month()) - 1],
+                     static_cast<int>(date.year()), seconds_of_day / 3600, seconds_of_day / 60 % 60,
+                     seconds_of_day % 60);
+}
 
 const char* to_string(HttpMethod method) {
   switch (method) {
@@ -157,7 +158,7 @@ Bytes encode_response(const HttpResponse& response, bool head_only, bool keep_al
 Bytes encode_response_head(const HttpResponse& response, HttpLength body, bool keep_alive, WallTime now) {
   const bool upgrade = response.status == 101;
   Bytes out = fmt::format("HTTP/1.1 {:03} {}\r\n", response.status, http_reason(response.status));
-  put_header(out, "Date", http_date(now));
+  put_header(out, "Date", http_time(now));
   for (const auto& [name, value] : response.headers) put_header(out, name, value);
   if (has_body(response)) put_length(out, body);
   std::string connection = upgrade ? "Upgrade" : keep_alive ? "keep-alive" : "close";

@@ -144,6 +144,9 @@ Bytes encode_last_chunk(const HttpHeaders& trailer);
 inline constexpr size_t http_body_read_bytes = 256 << 10;
 inline constexpr std::string_view http_last_chunk = "0\r\n\r\n";
 
+/// "Sun, 06 Nov 1994 08:49:37 GMT": IMF-fixdate, RFC 9110 5.6.7.
+std::string http_time(WallTime now);
+
 /// All but letters, digits, "-._~" and what is in `plain` becomes %XX.
 std::string percent_encode(std::string_view text, std::string_view plain = "");
 /// Decodes %XX, and '+' to a space where `plus_is_space`. Errors: invalid_argument.

@@ -1,6 +1,7 @@
 #include "services/content/identity/ipns_record.h"
 
 #include "engine/base/ascii.h"
+#include "engine/base/calendar.h"
 #include "services/content/ipld/dag_cbor.h"
 #include "services/content/ipld/proto_wire.h"
 
@@ -66,58 +67,13 @@ Result<IpnsRecord> record_of(const IpnsEntry& entry) {
                     .ttl = std::chrono::nanoseconds(std::min<uint64_t>(ttl, INT64_MAX))};
 }
 
-/// Reads the numbers of a text that has digits where the pattern has 0, and its other characters elsewhere.
-std::optional<std::vector<int>> numbers_by_pattern(std::string_view text, std::string_view pattern) {
-  std::vector<int> numbers{0};
-  if (text.size() != pattern.size()) return std::nullopt;
-  for (size_t place = 0; place < pattern.size(); ++place) {
-    if (pattern[place] == '0' ? !is_digit(text[place]) : to_lower(text[place]) != pattern[place]) return std::nullopt;
-    if (pattern[place] == '0')
-      numbers.back() = numbers.back() * 10 + (text[place] - '0');
-    else
-      numbers.push_back(0);
-  }
-  return numbers;
-}
-
 }  // namespace
 
-std::string to_rfc3339(WallTime time) {
-  using namespace std::chrono;
-  const sys_time<microseconds> point{microseconds(time.us)};
-  const year_month_day date{floor<days>(point)};
-  const hh_mm_ss of_day{point - floor<days>(point)};
-  std::string text =
-      fmt::format("{:04}-{:02}-{:02}T{:02}:{:02}:{:02}.{:06}", static_cast<int>(date.year()),
-                  static_cast<unsigned>(date.month()), static_cast<unsigned>(date.day()), of_day.hours().count(),
-                  of_day.minutes().count(), of_day.seconds().count(), of_day.subseconds().count());
-  text.erase(text.find_last_not_of('0') + 1);
-  if (text.ends_with('.')) text.pop_back();
-  return text + 'Z';
-}
+std::string to_rfc3339(WallTime time) { return format_utc("%E4Y-%m-%dT%H:%M:%E*SZ", time); }
 
 Result<WallTime> from_rfc3339(std::string_view text) {
-  using namespace std::chrono;
-  constexpr std::string_view pattern = "0000-00-00t00:00:00";
-  const auto malformed = [] { return fail(ErrorCode::invalid_argument, "the time is not in the form of RFC 3339"); };
-  const auto numbers = numbers_by_pattern(text.substr(0, pattern.size()), pattern);
-  if (!numbers) return malformed();
-  const std::vector<int>& at = *numbers;
-  const year_month_day date{year(at[0]), month(static_cast<unsigned>(at[1])), day(static_cast<unsigned>(at[2]))};
-  if (!date.ok() || at[3] > 23 || at[4] > 59 || at[5] > 60) return malformed();
-  microseconds time = sys_days(date).time_since_epoch() + hours(at[3]) + minutes(at[4]) + seconds(at[5]);
-  text.remove_prefix(pattern.size());
-  if (text.starts_with('.')) {
-    text.remove_prefix(1);
-    for (int64_t unit = 100'000; !text.empty() && is_digit(text.front()); unit /= 10, text.remove_prefix(1))
-      time += microseconds(unit * (text.front() - '0'));
-  }
-  if (text == "Z" || text == "z") return WallTime{time.count()};
-  const bool has_sign = text.starts_with('+') || text.starts_with('-');
-  const auto offset = has_sign ? numbers_by_pattern(text.substr(1), "00:00") : std::nullopt;
-  if (!offset) return malformed();
-  time -= (hours(offset->front()) + minutes(offset->back())) * (text.front() == '+' ? 1 : -1);
-  return WallTime{time.count()};
+  if (const auto time = parse_utc("%E4Y-%m-%dT%H:%M:%E*S%Ez", in_capitals(text))) return *time;
+  return fail(ErrorCode::invalid_argument, "the time is not in the form of RFC 3339");
 }
 
 Bytes sign_record(const PrivateKey& key, const IpnsRecord& record) {

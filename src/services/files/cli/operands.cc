@@ -4,6 +4,7 @@
 #include <optional>
 #include <ranges>
 
+#include "engine/base/calendar.h"
 #include "engine/base/parse_as.h"
 
 namespace asterism {
@@ -43,18 +44,10 @@ Result<uint16_t> change_mode(std::string_view change, uint16_t mode, bool is_dir
 }
 
 Result<WallTime> parse_touch_time(std::string_view text) {
-  namespace time = std::chrono;
-  const bool shaped = text.size() == 15 && text[8] == ':';
-  const auto date = shaped ? parse_as<unsigned>(text.substr(0, 8)) : std::nullopt;
-  const auto clock = shaped ? parse_as<unsigned>(text.substr(9)) : std::nullopt;
-  if (date && clock) {
-    const time::year_month_day day{time::year(static_cast<int>(*date / 10000)), time::month(*date / 100 % 100),
-                                   time::day(*date % 100)};
-    const unsigned hour = *clock / 10000, minute = *clock / 100 % 100, second = *clock % 100;
-    const time::seconds since =
-        time::sys_days(day).time_since_epoch() + time::seconds(hour * 3600 + minute * 60 + second);
-    if (day.ok() && hour < 24 && minute < 60 && second < 60) return WallTime{time::microseconds(since).count()};
-  }
+  const std::string pattern = "%E4Y%m%d:%H%M%S";
+  const std::optional<WallTime> time = parse_utc(pattern, text);
+  // cctz also accepts missing digits and a 60th second.
+  if (time && format_utc(pattern, *time) == text) return *time;
   return fail(ErrorCode::invalid_argument, "'{}' is no time in UTC, such as 20261224:183000", text);
 }
 

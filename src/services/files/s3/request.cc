@@ -210,19 +210,6 @@ std::optional<WallTime> parse_http_time(std::string_view text) {
   return from_timestamp(fmt::format("{}-{:02}-{:0>2}T{}{}", words[3], month / 3 + 1, words[1], words[4], zone));
 }
 
-std::string http_time(WallTime time) {
-  using namespace std::chrono;
-  constexpr std::string_view day_names = "SunMonTueWedThuFriSat";
-  const sys_seconds at = floor<seconds>(sys_time<microseconds>(microseconds(time.us)));
-  const sys_days day = floor<days>(at);
-  const year_month_day date(day);
-  const hh_mm_ss clock(at - day);
-  return fmt::format(
-      "{}, {:02} {} {:04} {:02}:{:02}:{:02} GMT", day_names.substr(3 * weekday(day).c_encoding(), 3),
-      static_cast<unsigned>(date.day()), month_names.substr(3 * (static_cast<unsigned>(date.month()) - 1), 3),
-      static_cast<int>(date.year()), clock.hours().count(), clock.minutes().count(), clock.seconds().count());
-}
-
 std::optional<WallTime> parse_basic_time(std::string_view text) {
   if (text.size() != 16 || text[8] != 'T' || text[15] != 'Z') return std::nullopt;
   return from_timestamp(fmt::format("{}-{}-{}:{}:{}", text.substr(0, 4), text.substr(4, 2), text.substr(6, 5),

@@ -79,7 +79,6 @@ std::string quoted(std::string_view etag);
 
 /// "Sun, 06 Nov 1994 08:49:37 GMT", also with "+0000".
 std::optional<WallTime> parse_http_time(std::string_view text);
-std::string http_time(WallTime time);
 /// "20261229T120000Z".
 std::optional<WallTime> parse_basic_time(std::string_view text);
 

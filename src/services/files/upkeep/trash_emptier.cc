@@ -1,4 +1,5 @@
 #include "services/files/upkeep/trash_emptier.h"
+#include "engine/base/calendar.h"
 #include "services/files/settings.h"
 
 #include <algorithm>
@@ -9,16 +10,7 @@ namespace asterism {
 namespace {
 
 /// As Hadoop's clients name and expect it: yyMMddHHmmss.
-std::string checkpoint_name(WallTime time) {
-  using namespace std::chrono;
-  const sys_time<microseconds> now{microseconds(time.us)};
-  const auto today = floor<days>(now);
-  const year_month_day date(today);
-  const hh_mm_ss clock(floor<seconds>(now - today));
-  return fmt::format("{:02}{:02}{:02}{:02}{:02}{:02}", static_cast<int>(date.year()) % 100,
-                     static_cast<unsigned>(date.month()), static_cast<unsigned>(date.day()), clock.hours().count(),
-                     clock.minutes().count(), clock.seconds().count());
-}
+std::string checkpoint_name(WallTime time) { return format_utc("%y%m%d%H%M%S", time); }
 
 /// Users may keep other things beside them.
 bool is_checkpoint(const std::string& name) {

@@ -6,11 +6,11 @@
 
 #include <bit>
 #include <charconv>
-#include <chrono>
 #include <cmath>
 #include <map>
 
 #include "engine/base/ascii.h"
+#include "engine/base/civil_date.h"
 #include "services/streams/records/logical_values.h"
 #include "services/streams/types/array.h"
 #include "services/streams/types/formats.h"
@@ -323,10 +323,10 @@ SqlResult<Bytes> known_message_for(KnownMessage known, const std::string& text) 
     TRY(const int64_t days, logical_integer_of(LogicalType::date, text));
     if (days < -719'162 || days > 2'932'896)
       return sql_error(sqlstate::datetime_field_overflow, "a date of Protobuf lies in the years 1 to 9999");
-    const std::chrono::year_month_day date{std::chrono::sys_days(std::chrono::days(days))};
-    add(1, static_cast<int>(date.year()));
-    add(2, static_cast<unsigned>(date.month()));
-    add(3, static_cast<unsigned>(date.day()));
+    const CivilDate date = civil_date(days);
+    add(1, date.year);
+    add(2, date.month);
+    add(3, date.day);
   } else {
     const bool is_span = known == KnownMessage::duration;
     TRY(const int64_t count, logical_integer_of(is_span ? LogicalType::duration_us : LogicalType::timestamp_us, text));

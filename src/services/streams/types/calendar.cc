@@ -7,9 +7,6 @@ namespace asterism::streams {
 
 namespace {
 
-constexpr int64_t days_per_400_years = 146'097;
-constexpr int64_t march_first_2000 = 60;
-
 struct UnitName {
   std::string_view name;
   TimeUnit unit;
@@ -45,33 +42,6 @@ constexpr auto unit_names = [] {
 SqlResult<int64_t> checked_timestamp(Int128 time) {
   if (!is_valid_timestamp(time)) return out_of_range(Type::timestamp);
   return static_cast<int64_t>(time);
-}
-
-bool CivilDate::exists() const { return month >= 1 && month <= 12 && day >= 1 && day <= days_in_month(year, month); }
-
-// Howard Hinnant's date algorithms (public domain). They count years from March, so that a leap day ends its year.
-int64_t date_of(CivilDate civil) {
-  const int64_t years = civil.year - 2000 - (civil.month <= 2 ? 1 : 0);
-  const int64_t leap_days = floor_divide(years, 4) - floor_divide(years, 100) + floor_divide(years, 400);
-  const int64_t months = (civil.month + 9) % 12;
-  return march_first_2000 + years * 365 + leap_days + (153 * months + 2) / 5 + civil.day - 1;
-}
-
-CivilDate civil_of(int64_t date) {
-  const int64_t cycles = floor_divide(date - march_first_2000, days_per_400_years);
-  const int64_t in_cycle = floor_modulo(date - march_first_2000, days_per_400_years);
-  const int64_t years = (in_cycle - in_cycle / 1460 + in_cycle / 36'524 - in_cycle / 146'096) / 365;
-  const int64_t in_year = in_cycle - (365 * years + years / 4 - years / 100);
-  const int64_t months = (5 * in_year + 2) / 153;
-  const int64_t month = (months + 2) % 12 + 1;
-  return {.year = 2000 + 400 * cycles + years + (month <= 2 ? 1 : 0),
-          .month = month,
-          .day = in_year - (153 * months + 2) / 5 + 1};
-}
-
-int64_t days_in_month(int64_t year, int64_t month) {
-  if (month == 2) return year % 4 == 0 && (year % 100 != 0 || year % 400 == 0) ? 29 : 28;
-  return month == 4 || month == 6 || month == 9 || month == 11 ? 30 : 31;
 }
 
 int64_t day_of_year(int64_t date) { return date - date_of({.year = civil_of(date).year}) + 1; }

@@ -3,6 +3,7 @@
 
 #include <array>
 
+#include "engine/base/civil_date.h"
 #include "services/streams/types/interval.h"
 
 namespace asterism::streams {
@@ -31,26 +32,9 @@ constexpr bool is_valid_time(int64_t time) { return time >= 0 && time <= microse
 /// Errors: datetime_field_overflow.
 SqlResult<int64_t> checked_timestamp(Int128 time);
 
-/// For a positive divisor; the quotient rounds down, and the remainder is never negative.
-constexpr int64_t floor_divide(int64_t value, int64_t divisor) { return value / divisor - (value % divisor < 0); }
-constexpr int64_t floor_modulo(int64_t value, int64_t divisor) {
-  return value % divisor + (value % divisor < 0 ? divisor : 0);
-}
-
-struct CivilDate {
-  int64_t year = 2000;  // 0 is 1 BC
-  int64_t month = 1, day = 1;
-
-  /// As it is written before "AD" or "BC".
-  int64_t year_of_era() const { return year > 0 ? year : 1 - year; }
-  /// Whether the month and the day exist.
-  bool exists() const;
-};
-
 /// For years below 2^40.
-int64_t date_of(CivilDate civil);
-CivilDate civil_of(int64_t date);
-int64_t days_in_month(int64_t year, int64_t month);
+inline int64_t date_of(CivilDate civil) { return days_since_1970(civil) + unix_epoch_date; }
+inline CivilDate civil_of(int64_t date) { return civil_date(date - unix_epoch_date); }
 
 /// Of a finite timestamp.
 constexpr int64_t date_of_timestamp(int64_t time) { return floor_divide(time, microseconds_per_day); }
