@@ -1,5 +1,7 @@
 #include "engine/base/bytes.h"
 
+#include "engine/base/ascii.h"
+
 namespace asterism {
 
 Bytes after_prefix(BytesView prefix) {
@@ -67,19 +69,12 @@ std::string to_hex(BytesView bytes) {
   return text;
 }
 
-static int hex_digit(char c) {
-  if (c >= '0' && c <= '9') return c - '0';
-  if (c >= 'a' && c <= 'f') return c - 'a' + 10;
-  if (c >= 'A' && c <= 'F') return c - 'A' + 10;
-  return -1;
-}
-
 bool from_hex(std::string_view text, Bytes& out) {
   if (text.size() % 2 != 0) return false;
   out.clear();
   out.reserve(text.size() / 2);
   for (size_t i = 0; i < text.size(); i += 2) {
-    int high = hex_digit(text[i]), low = hex_digit(text[i + 1]);
+    int high = hex_digit_value(text[i]), low = hex_digit_value(text[i + 1]);
     if (high < 0 || low < 0) return false;
     out.push_back(static_cast<char>(high * 16 + low));
   }

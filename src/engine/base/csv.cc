@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "engine/base/ascii.h"
+
 namespace asterism {
 namespace {
 
@@ -48,12 +50,6 @@ bool are_rows(BytesView lines, char delimiter, size_t fields) {
   return true;
 }
 
-int escape_digit(char c) {
-  if (c >= '0' && c <= '9') return c - '0';
-  const char folded = static_cast<char>(c | 0x20);
-  return folded >= 'a' && folded <= 'f' ? folded - 'a' + 10 : -1;
-}
-
 /// `""` to `"`, in place; the size that is left.
 size_t undouble(char* text, size_t size) {
   char* to = text;
@@ -74,7 +70,8 @@ size_t unescape(char* text, size_t size, char escape) {
       continue;
     }
     const char c = text[++i];
-    const int high = i + 2 < size ? escape_digit(text[i + 1]) : -1, low = i + 2 < size ? escape_digit(text[i + 2]) : -1;
+    const int high = i + 2 < size ? hex_digit_value(text[i + 1]) : -1,
+              low = i + 2 < size ? hex_digit_value(text[i + 2]) : -1;
     if (escape == '\\' && c == 'x' && high >= 0 && low >= 0) {
       const int code = high * 16 + low;
       if (code >= 0x80) *to++ = static_cast<char>(0xC0 | code >> 6);

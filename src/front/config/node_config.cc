@@ -5,6 +5,7 @@
 #include <set>
 #include <sstream>
 
+#include "engine/base/ascii.h"
 #include "engine/ports/loopback.h"
 #include "front/access/scram.h"
 #include "front/config/further_nodes.h"
@@ -26,9 +27,8 @@ bool is_name(std::string_view name) {
 
 /// Datacenters are names in replication settings too, where drivers and people use capitals and underscores.
 bool is_place_name(std::string_view name) {
-  return !name.empty() && name.size() <= 64 && std::ranges::all_of(name, [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' || c == '_';
-  });
+  return !name.empty() && name.size() <= 64 &&
+         std::ranges::all_of(name, [](char c) { return is_alphanumeric(c) || c == '-' || c == '_'; });
 }
 
 bool is_address(std::string_view address) {

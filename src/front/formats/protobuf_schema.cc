@@ -7,6 +7,7 @@
 #include <google/protobuf/io/tokenizer.h>
 #include <google/protobuf/io/zero_copy_stream_impl_lite.h>
 
+#include "engine/base/ascii.h"
 #include "engine/base/base64.h"
 #include "engine/base/utf8.h"
 
@@ -113,7 +114,7 @@ void drop_implied_json_names(pb::DescriptorProto& message) {
   for (pb::FieldDescriptorProto& field : *message.mutable_field()) {
     std::string implied;
     for (char before = 0; const char c : field.name()) {
-      if (c != '_') implied += before == '_' && c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
+      if (c != '_') implied += before == '_' ? to_upper(c) : c;
       before = c;
     }
     if (field.json_name() == implied) field.clear_json_name();

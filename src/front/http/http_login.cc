@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "engine/base/ascii.h"
 #include "engine/base/base64.h"
 
 namespace asterism {
@@ -11,8 +12,7 @@ std::optional<HttpCredentials> credentials_of(const HttpRequest& request) {
   const std::string* header = request.header("Authorization");
   if (header == nullptr) return std::nullopt;
   std::string_view value = *header;
-  const auto lower = [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; };
-  if (!std::ranges::equal(value.substr(0, scheme.size()), scheme, {}, lower)) return std::nullopt;
+  if (!equals_folded(value.substr(0, scheme.size()), scheme)) return std::nullopt;
   value.remove_prefix(std::min(value.find_first_not_of(' ', scheme.size()), value.size()));
   Bytes pair;
   if (!from_base64(value, pair)) return std::nullopt;

@@ -22,12 +22,6 @@ void put_header(Bytes& out, std::string_view name, std::string_view value) {
   out += "\r\n";
 }
 
-int hex_digit(char c) {
-  if (c >= '0' && c <= '9') return c - '0';
-  const char low = to_lower(c);
-  return low >= 'a' && low <= 'f' ? low - 'a' + 10 : -1;
-}
-
 }  // namespace
 
 // Every response has a date, and format_utc() is slower.
@@ -198,8 +192,7 @@ Buffers encode_chunk(Bytes bytes) {
 std::string percent_encode(std::string_view text, std::string_view plain) {
   std::string out;
   for (const char c : text) {
-    const bool letter_or_digit = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
-    if (letter_or_digit || std::string_view("-._~").contains(c) || plain.contains(c))
+    if (is_alphanumeric(c) || std::string_view("-._~").contains(c) || plain.contains(c))
       out += c;
     else
       out += fmt::format("%{:02X}", static_cast<unsigned>(static_cast<unsigned char>(c)));
@@ -215,8 +208,8 @@ Result<std::string> percent_decode(std::string_view text, bool plus_is_space) {
       out += plus_is_space && text[i] == '+' ? ' ' : text[i];
       continue;
     }
-    const int high = i + 2 < text.size() ? hex_digit(text[i + 1]) : -1;
-    const int low = i + 2 < text.size() ? hex_digit(text[i + 2]) : -1;
+    const int high = i + 2 < text.size() ? hex_digit_value(text[i + 1]) : -1;
+    const int low = i + 2 < text.size() ? hex_digit_value(text[i + 2]) : -1;
     if (high < 0 || low < 0) return fail(ErrorCode::invalid_argument, "a percent sign without two hex digits");
     out += static_cast<char>(high * 16 + low);
     i += 2;

@@ -2,8 +2,9 @@
 
 #include <boost/url/ipv6_address.hpp>
 #include <boost/url/parse.hpp>
-#include <charconv>
 #include <optional>
+
+#include "engine/base/parse_as.h"
 
 namespace asterism {
 
@@ -18,12 +19,9 @@ Result<Url> parse_url(std::string_view text) {
   url.address.host = parsed->host_address();
   if (url.address.host.empty()) return invalid("names no host");
   const uint16_t usual = url.tls ? 443 : 80;
-  url.address.port = usual;
-  if (const std::string_view port = parsed->port(); !port.empty()) {
-    const auto [end, error] = std::from_chars(port.data(), port.data() + port.size(), url.address.port);
-    if (error != std::errc() || end != port.data() + port.size() || url.address.port == 0)
-      return invalid("has no port from 1 to 65535");
-  }
+  const std::string_view port = parsed->port();
+  url.address.port = port.empty() ? usual : parse_as<uint16_t>(port).value_or(0);
+  if (url.address.port == 0) return invalid("has no port from 1 to 65535");
   url.host = url.address.port == usual ? std::string(parsed->encoded_host()) : url.address.to_string();
   if (const std::string_view target = parsed->encoded_target(); target.starts_with('/')) {
     url.target = target;

@@ -19,23 +19,14 @@ void apply_mask(Bytes& payload, const char* mask, size_t begin = 0) {
 
 /// 16 bytes in base64 (RFC 6455 4.1).
 bool is_key(std::string_view key) {
-  const auto digit = [](char c) {
-    return (c >= 'A' && c <= 'Z') || (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '+' || c == '/';
-  };
+  const auto digit = [](char c) { return is_alphanumeric(c) || c == '+' || c == '/'; };
   return key.size() == 24 && key.ends_with("==") && std::ranges::all_of(key.substr(0, 22), digit);
 }
 
 /// Whether the header's comma-separated list has the token, whatever the case.
 bool lists(const std::string* header, std::string_view token) {
-  std::string_view rest = header ? std::string_view(*header) : std::string_view();
-  while (!rest.empty()) {
-    std::string_view item = rest.substr(0, rest.find(','));
-    rest.remove_prefix(std::min(item.size() + 1, rest.size()));
-    item.remove_prefix(std::min(item.find_first_not_of(" \t"), item.size()));
-    item = item.substr(0, item.find_last_not_of(" \t") + 1);
-    if (std::ranges::equal(item, token, {}, to_lower, to_lower)) return true;
-  }
-  return false;
+  const auto is_token = [&](std::string_view item) { return equals_folded(item, token); };
+  return header != nullptr && std::ranges::any_of(list_items(*header), is_token);
 }
 
 /// Codes that may be on the wire (RFC 6455 7.4).

@@ -1,20 +1,12 @@
 #include "services/content/settings.h"
 
-#include <ranges>
-
 #include "engine/base/ascii.h"
 
 namespace asterism::content {
 
 std::vector<std::string> items_of(std::string_view list) {
-  std::vector<std::string> items;
-  for (const auto part : std::views::split(list, ',')) {
-    std::string item(part.begin(), part.end());
-    item.erase(item.find_last_not_of(' ') + 1);
-    item.erase(0, item.find_first_not_of(' '));
-    if (!item.empty()) items.push_back(std::move(item));
-  }
-  return items;
+  const auto items = list_items(list, ",", " ");
+  return {items.begin(), items.end()};
 }
 
 Result<std::vector<Multiaddr>> parse_peers(std::string_view list) {

@@ -1,10 +1,10 @@
 #include "services/log/group_settings.h"
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
 
 #include "engine/base/ascii.h"
+#include "engine/base/parse_as.h"
 
 namespace asterism::log {
 
@@ -39,10 +39,7 @@ const SettingKind* find_group_setting(std::string_view name) {
 }
 
 /// 0 for what is no number.
-int64_t whole_number_in(std::string_view text) {
-  int64_t number = 0;
-  return std::from_chars(text.begin(), text.end(), number).ptr == text.end() ? number : 0;
-}
+int64_t whole_number_in(std::string_view text) { return parse_as<int64_t>(text).value_or(0); }
 
 std::string word_of_group(const SettingValues& values, std::string_view name) {
   return folded(find_group_setting(name)->value_in(values));
@@ -65,10 +62,9 @@ std::optional<int64_t> reset_age_ms_in(std::string_view text) {
     if (unit == 'h') text.remove_prefix(1);
     const size_t length = text.find_first_not_of("0123456789.");
     if (length == text.npos || text[length] != unit) continue;
-    double number = 0;
-    const auto read = std::from_chars(text.data(), text.data() + length, number);
-    if (read.ec != std::errc() || read.ptr != text.data() + length) return std::nullopt;
-    age_ms += number * unit_ms;
+    const auto number = parse_as<double>(text.substr(0, length));
+    if (!number) return std::nullopt;
+    age_ms += *number * unit_ms;
     text.remove_prefix(length + 1);
   }
   return text.empty() && age_ms <= age_ms_max ? std::optional(static_cast<int64_t>(age_ms)) : std::nullopt;

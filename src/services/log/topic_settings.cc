@@ -115,16 +115,6 @@ constexpr auto settings = [] {
 constexpr std::string_view setting_name(const SettingKind& kind) { return kind.name; }
 static_assert(std::ranges::is_sorted(settings, {}, setting_name));
 
-std::vector<std::string_view> list_items(std::string_view list) {
-  std::vector<std::string_view> items;
-  for (const auto part : std::views::split(list, ',')) {
-    const std::string_view item(part.begin(), part.end());
-    if (const size_t first = item.find_first_not_of(' '); first != std::string_view::npos)
-      items.push_back(item.substr(first, item.find_last_not_of(' ') + 1 - first));
-  }
-  return items;
-}
-
 template <class Number>
 bool is_between(std::string_view text, Number least, Number most) {
   const auto parsed = parse_as<Number>(text);
@@ -178,7 +168,7 @@ Status check_setting(std::string_view name, std::string_view value) {
     return fail(ErrorCode::invalid_argument, "Invalid value for configuration {}: it has more than {} bytes", name,
                 setting_bytes_max);
   std::vector<std::string_view> items;
-  if (kind->type == SettingType::list) items = list_items(value);
+  if (kind->type == SettingType::list) items = list_items(value, ",", " ");
   if (kind->type != SettingType::list) items.push_back(value);
   for (const std::string_view item : items) {
     if (kind->unsupported != nullptr && folded(item) == kind->unsupported)
@@ -191,8 +181,8 @@ Status check_setting(std::string_view name, std::string_view value) {
 }
 
 std::string change_list(std::string_view list, std::string_view items, bool add) {
-  std::vector<std::string_view> changed = list_items(list);
-  for (const std::string_view item : list_items(items)) {
+  std::vector<std::string_view> changed = list_items(list, ",", " ");
+  for (const std::string_view item : list_items(items, ",", " ")) {
     std::erase(changed, item);
     if (add) changed.push_back(item);
   }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "engine/base/ascii.h"
 #include "services/log/topics.pb.h"
 #include "services/log/topics_replay.h"
 
@@ -72,10 +73,7 @@ Status check_topic_name(std::string_view name) {
   for (const char* reserved :
        {"__consumer_offsets", "__transaction_state", "__share_group_state", "__cluster_metadata"})
     if (name == reserved) return fail(ErrorCode::invalid_argument, "Topic name {} is reserved for internal use", name);
-  const auto allowed = [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' || c == '_' ||
-           c == '-';
-  };
+  const auto allowed = [](char c) { return is_alphanumeric(c) || c == '.' || c == '_' || c == '-'; };
   if (!name.empty() && name.size() <= 249 && name != "." && name != ".." && std::ranges::all_of(name, allowed))
     return {};
   return fail(

@@ -3,9 +3,9 @@
 #include <arpa/inet.h>
 
 #include <algorithm>
-#include <charconv>
 
 #include "engine/base/assert.h"
+#include "engine/base/parse_as.h"
 #include "engine/base/utf8.h"
 #include "engine/ports/loopback.h"
 
@@ -88,10 +88,9 @@ Result<Multiaddr> Multiaddr::parse(std::string_view text) {
     made.host = unpack_ip(made.kind, *packed);
   }
   if (take_address_part(text) != "tcp") return refuse(ErrorCode::unsupported, "its transport must be TCP");
-  const std::string_view port = take_address_part(text);
-  const auto [end, error] = std::from_chars(port.data(), port.data() + port.size(), made.port);
-  if (error != std::errc() || end != port.data() + port.size())
-    return refuse(ErrorCode::invalid_argument, "it must have a port");
+  const auto port = parse_as<uint16_t>(take_address_part(text));
+  if (!port) return refuse(ErrorCode::invalid_argument, "it must have a port");
+  made.port = *port;
   if (text.starts_with("/p2p/") || text.starts_with("/ipfs/")) {
     take_address_part(text);
     TRY(made.peer, PeerId::parse(take_address_part(text)));

@@ -11,11 +11,6 @@ namespace {
 constexpr std::string_view line_end = "\r\n", headers_end = "\r\n\r\n";
 constexpr size_t boundary_bytes_max = 200;  // RFC 2046 allows 70
 
-std::string_view trimmed(std::string_view text) {
-  text.remove_prefix(std::min(text.find_first_not_of(" \t"), text.size()));
-  return text.substr(0, text.find_last_not_of(" \t") + 1);
-}
-
 /// Takes what precedes the separator, and drops the separator.
 std::string_view take_until(std::string_view& text, std::string_view separator) {
   const std::string_view taken = text.substr(0, text.find(separator));
@@ -23,12 +18,12 @@ std::string_view take_until(std::string_view& text, std::string_view separator) 
   return taken;
 }
 
-std::string media_type_of(std::string_view value) { return folded(trimmed(take_until(value, ";"))); }
+std::string media_type_of(std::string_view value) { return folded(trim(take_until(value, ";"))); }
 
 /// Takes a token or a quoted string, and the semicolon behind it.
 std::string take_parameter_value(std::string_view& text) {
-  text = trimmed(text);
-  if (!text.starts_with('"')) return std::string(trimmed(take_until(text, ";")));
+  text = trim(text);
+  if (!text.starts_with('"')) return std::string(trim(take_until(text, ";")));
   std::string value;
   size_t at = 1;
   for (; at < text.size() && text[at] != '"'; ++at) {
@@ -45,7 +40,7 @@ std::string take_parameter_value(std::string_view& text) {
 std::string parameter_of(std::string_view header, std::string_view wanted) {
   take_until(header, ";");
   while (!header.empty()) {
-    const std::string name = folded(trimmed(take_until(header, "=")));
+    const std::string name = folded(trim(take_until(header, "=")));
     std::string value = take_parameter_value(header);
     if (name == wanted) return value;
   }
@@ -189,7 +184,7 @@ Result<std::optional<MultipartDecoder::Event>> MultipartDecoder::read_headers() 
     return Event::needs_input;
   }
   std::string_view headers = input.substr(0, end);
-  if (!trimmed(take_until(headers, line_end)).empty())
+  if (!trim(take_until(headers, line_end)).empty())
     return fail(ErrorCode::invalid_argument, "the multipart boundary occurs within a part");
   TRY(part_, part_of(headers));
   taken_ += end + headers_end.size();

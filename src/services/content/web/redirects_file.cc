@@ -2,6 +2,7 @@
 
 #include <map>
 
+#include "engine/base/ascii.h"
 #include "services/content/unixfs/content_path.h"
 #include "services/content/web/text.h"
 

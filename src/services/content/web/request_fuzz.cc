@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <cstdint>
 
+#include "engine/base/ascii.h"
 #include "engine/base/assert.h"
 #include "services/content/web/conditions.h"
 #include "services/content/web/media_types.h"

@@ -5,18 +5,6 @@
 
 namespace asterism::content::web {
 
-std::vector<std::string_view> list_items(std::string_view text, std::string_view separators) {
-  constexpr std::string_view white_space = " \t\r";
-  std::vector<std::string_view> items;
-  while (!text.empty()) {
-    std::string_view item = text.substr(0, text.find_first_of(separators));
-    text.remove_prefix(std::min(item.size() + 1, text.size()));
-    item.remove_prefix(std::min(item.find_first_not_of(white_space), item.size()));
-    if (!item.empty()) items.push_back(item.substr(0, item.find_last_not_of(white_space) + 1));
-  }
-  return items;
-}
-
 std::vector<std::string_view> header_items(const HttpRequest& request, std::string_view name) {
   std::vector<std::string_view> items;
   for (const auto& [key, value] : request.headers) {

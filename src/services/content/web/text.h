@@ -7,8 +7,6 @@
 
 namespace asterism::content::web {
 
-/// The text between any of the separators, without white space around it. Empty items are left out.
-std::vector<std::string_view> list_items(std::string_view text, std::string_view separators);
 /// The items of all headers of that name, which is in lower case. They are views of the request.
 std::vector<std::string_view> header_items(const HttpRequest& request, std::string_view name);
 

@@ -2,6 +2,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/base64.h"
+#include "engine/base/parse_as.h"
 #include "engine/runtime/compute.h"
 #include "engine/runtime/slices.h"
 #include "services/files/object_attributes.h"
@@ -109,7 +110,7 @@ Checked<Announced> read_announced(const Request& request) {
   else if (!announced.is_framed && !payload.empty() && payload != "UNSIGNED-PAYLOAD")
     return invalid_argument("x-amz-content-sha256 must be UNSIGNED-PAYLOAD, STREAMING-… or a SHA-256 in hexadecimal.");
   announced.bytes =
-      parse_number(request.header(announced.is_framed ? "x-amz-decoded-content-length" : "content-length"));
+      parse_as<uint64_t>(request.header(announced.is_framed ? "x-amz-decoded-content-length" : "content-length"));
   if (const std::string* md5 = request.find_header("content-md5"))
     if (!from_base64(*md5, announced.md5) || announced.md5.size() != md5_bytes)
       return fault(400, "InvalidDigest", "The Content-MD5 you specified is not valid.");

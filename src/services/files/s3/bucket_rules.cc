@@ -6,6 +6,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/calendar.h"
+#include "engine/base/parse_as.h"
 #include "services/files/policy/pattern.h"
 
 namespace asterism::s3 {
@@ -27,17 +28,17 @@ const XmlElement* find_pattern(const XmlElement& rule, std::string_view name, st
 
 Checked<Duration> parse_days(std::string_view text) {
   constexpr uint64_t days_max = 36'500;
-  const uint64_t days = parse_number(trimmed(text)).value_or(0);
+  const uint64_t days = parse_as<uint64_t>(trim(text)).value_or(0);
   if (days == 0 || days > days_max) return invalid_argument(fmt::format("A number of days is 1 to {}.", days_max));
   return std::chrono::days(days);
 }
 
 Done read_expiration(const XmlElement& expiration, LifecycleRule& rule) {
-  rule.removes_sole_markers = trimmed(expiration.text_of("ExpiredObjectDeleteMarker")) == "true";
+  rule.removes_sole_markers = trim(expiration.text_of("ExpiredObjectDeleteMarker")) == "true";
   if (expiration.find("Days") != nullptr) {
     TRY(rule.age, parse_days(expiration.text_of("Days")));
   } else if (expiration.find("Date") != nullptr) {
-    const std::optional<int64_t> ms = parse_timestamp(trimmed(expiration.text_of("Date")));
+    const std::optional<int64_t> ms = parse_timestamp(trim(expiration.text_of("Date")));
     if (!ms || *ms % day_ms != 0) return invalid_argument("'Date' must be at midnight GMT");
     rule.date = WallTime{*ms * 1000};
   }
@@ -48,7 +49,7 @@ Done read_noncurrent_expiration(const XmlElement& expiration, LifecycleRule& rul
   constexpr uint64_t kept_max = 100;
   TRY(const Duration age, parse_days(expiration.text_of("NoncurrentDays")));
   if (expiration.find("NewerNoncurrentVersions") != nullptr) {
-    rule.noncurrent_kept = parse_number(trimmed(expiration.text_of("NewerNoncurrentVersions"))).value_or(UINT64_MAX);
+    rule.noncurrent_kept = parse_as<uint64_t>(trim(expiration.text_of("NewerNoncurrentVersions"))).value_or(UINT64_MAX);
     if (rule.noncurrent_kept > kept_max)
       return invalid_argument(fmt::format("NewerNoncurrentVersions is at most {}.", kept_max));
   }
@@ -58,7 +59,7 @@ Done read_noncurrent_expiration(const XmlElement& expiration, LifecycleRule& rul
 
 Done read_size_limit(const XmlElement& limit, LifecycleRule& rule) {
   const bool is_lower = limit.name == "ObjectSizeGreaterThan";
-  const std::optional<uint64_t> bytes = parse_number(trimmed(limit.text));
+  const std::optional<uint64_t> bytes = parse_as<uint64_t>(trim(limit.text));
   if (!bytes || *bytes == (is_lower ? UINT64_MAX : 0))
     return invalid_argument(limit.name + " is no size of an object.");
   (is_lower ? rule.bytes_min : rule.bytes_max) = is_lower ? *bytes + 1 : *bytes - 1;
@@ -112,7 +113,7 @@ std::optional<HttpHeaders> CorsRules::allow(std::string_view origin, std::string
                                             std::string_view headers) const {
   constexpr size_t asked_bytes_max = 2048;  // bounds the work of the patterns
   if (origin.size() + headers.size() > asked_bytes_max) return std::nullopt;
-  const std::vector<std::string_view> asked = split_list(headers);
+  const std::vector<std::string_view> asked = list_items(headers);
   for (const XmlElement& rule : rules_.all("CORSRule")) {
     const XmlElement* allowed = find_pattern(rule, "AllowedOrigin", origin);
     if (allowed == nullptr || find_pattern(rule, "AllowedMethod", method) == nullptr) continue;

@@ -133,7 +133,7 @@ Task<Checked<Bytes>> prepare_encryption(BytesView text, Call& call) {
   const XmlElement* rule = document.children.size() == 1 ? document.find("Rule") : nullptr;
   const XmlElement* wanted = rule != nullptr ? rule->find("ApplyServerSideEncryptionByDefault") : nullptr;
   if (wanted == nullptr) co_return malformed_xml("it has one Rule with ApplyServerSideEncryptionByDefault");
-  CO_TRY_STATUS(check_encryption_algorithm(trimmed(wanted->text_of("SSEAlgorithm"))));
+  CO_TRY_STATUS(check_encryption_algorithm(trim(wanted->text_of("SSEAlgorithm"))));
   if (!wanted->text_of("KMSMasterKeyID").empty()) co_return invalid_argument("AES256 takes no KMSMasterKeyID.");
   co_return without_spaces(text, root);
 }
@@ -465,7 +465,7 @@ Task<Response> create_bucket(Call& call) {
   CO_TRY(const Bytes text, co_await receive_text(call, configuration_bytes_max));
   CO_TRY(const XmlElement wanted,
          text.empty() ? Checked<XmlElement>() : XmlElement::parse(text, "CreateBucketConfiguration"));
-  std::string region(trimmed(wanted.text_of("LocationConstraint")));
+  std::string region(trim(wanted.text_of("LocationConstraint")));
   if (region.size() > region_bytes_max) co_return fault(400, "InvalidLocationConstraint", "The region is too long.");
   if (region == usual_region) region.clear();
   const Status made = co_await make_wanted_bucket(call);

@@ -1,5 +1,7 @@
 #include "services/files/s3/call.h"
 
+#include "engine/base/ascii.h"
+#include "engine/base/parse_as.h"
 #include "engine/base/utf8.h"
 #include "front/access/over_limit.h"
 #include "services/files/names_objects.h"
@@ -42,7 +44,7 @@ Done Call::check_owner() const {
   return access_denied("Only the owner of the bucket and superusers may do this.");
 }
 
-bool is_account_number(std::string_view text) { return text.size() == 12 && parse_number(text); }
+bool is_account_number(std::string_view text) { return text.size() == 12 && parse_as<uint64_t>(text); }
 
 Done Call::check_expected_owner(std::string_view header, const Bucket& of) const {
   const std::string_view expected = request.header(header);
@@ -52,7 +54,7 @@ Done Call::check_expected_owner(std::string_view header, const Bucket& of) const
 }
 
 Checked<uint32_t> part_number_of(const Request& request) {
-  const uint64_t number = parse_number(request.parameter("partNumber")).value_or(0);
+  const uint64_t number = parse_as<uint64_t>(request.parameter("partNumber")).value_or(0);
   if (number > 0 && number <= NamesObjects::parts_max) return static_cast<uint32_t>(number);
   return invalid_argument(
       fmt::format("Part number must be an integer between 1 and {}, inclusive", NamesObjects::parts_max));
@@ -151,9 +153,9 @@ void Call::set_event(ObjectStep& step, std::string_view name) const {
 }
 
 void Call::set_condition(ObjectStep& step) const {
-  for (const std::string_view etag : split_list(request.header("if-match")))
+  for (const std::string_view etag : list_items(request.header("if-match")))
     step.mutable_condition()->add_matches(std::string(plain_etag(etag)));
-  for (const std::string_view etag : split_list(request.header("if-none-match")))
+  for (const std::string_view etag : list_items(request.header("if-none-match")))
     step.mutable_condition()->add_differs(std::string(plain_etag(etag)));
 }
 

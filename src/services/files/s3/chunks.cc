@@ -29,7 +29,7 @@ Done ChunkDecoder::decode(Bytes& bytes) {
     line_ += rest.substr(0, end);
     if (end == rest.size()) break;
     rest.remove_prefix(end + 1);
-    TRY_STATUS(take_line(trimmed(std::exchange(line_, {}))));
+    TRY_STATUS(take_line(trim(std::exchange(line_, {}))));
   }
   bytes.resize(kept);
   return {};
@@ -47,9 +47,9 @@ Done ChunkDecoder::take_line(std::string_view line) {
   if (colon == line.npos || trailer_.size() == trailer_fields_max) return malformed_chunks("its trailer is malformed");
   std::string name = folded(line.substr(0, colon));
   if (name == "x-amz-trailer-signature")
-    signature_ = trimmed(line.substr(colon + 1));
+    signature_ = trim(line.substr(colon + 1));
   else
-    trailer_.emplace_back(std::move(name), trimmed(line.substr(colon + 1)));
+    trailer_.emplace_back(std::move(name), trim(line.substr(colon + 1)));
   return {};
 }
 
@@ -79,7 +79,7 @@ Done ChunkDecoder::check_signature(std::string_view kind, std::string_view hashe
 }
 
 Done ChunkDecoder::finish() {
-  if (!line_.empty()) TRY_STATUS(take_line(trimmed(std::exchange(line_, {}))));
+  if (!line_.empty()) TRY_STATUS(take_line(trim(std::exchange(line_, {}))));
   if (place_ != Place::trailer) return malformed_chunks("its last chunk is missing");
   if (!signing_ || trailer_.empty()) return {};
   std::string fields;

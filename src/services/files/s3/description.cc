@@ -88,7 +88,7 @@ Checked<Pairs> headers_to_store(const HttpHeaders& headers) {
       metadata_bytes += name.size() - metadata.size() + value.size();
       stored.emplace_back(name, value);
     } else if (name == "content-encoding") {
-      std::vector<std::string_view> codings = split_list(value);
+      std::vector<std::string_view> codings = list_items(value);
       const bool was_framed = std::erase_if(codings, [](auto each) { return folded(each) == "aws-chunked"; }) > 0;
       if (!codings.empty()) stored.emplace_back(name, was_framed ? fmt::to_string(fmt::join(codings, ", ")) : value);
     } else if (std::ranges::count(kept, name) > 0) {

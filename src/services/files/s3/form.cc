@@ -6,6 +6,7 @@
 #include "engine/base/ascii.h"
 #include "engine/base/base64.h"
 #include "engine/base/calendar.h"
+#include "engine/base/parse_as.h"
 
 namespace asterism::s3 {
 
@@ -62,7 +63,7 @@ class PolicyConditions {
 
  private:
   static Checked<uint64_t> size_of_condition(const json::value& value) {
-    const auto size = parse_number(value.is_string() ? std::string(value.get_string()) : json::serialize(value));
+    const auto size = parse_as<uint64_t>(value.is_string() ? std::string(value.get_string()) : json::serialize(value));
     if (!size) return invalid_form_policy("a size is no number");
     return *size;
   }

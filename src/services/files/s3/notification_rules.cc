@@ -41,7 +41,7 @@ Checked<NotificationRule> read_notification_rule(const XmlElement& element) {
   const bool is_of_sns = element.name == "TopicConfiguration";
   if (element.name != "QueueConfiguration" && !is_of_sns) return not_implemented(element.name);
   NotificationRule rule{.id = std::string(element.text_of("Id"))};
-  TRY(rule.topic, topic_of_arn(trimmed(element.text_of(is_of_sns ? "Topic" : "Queue")), is_of_sns));
+  TRY(rule.topic, topic_of_arn(trim(element.text_of(is_of_sns ? "Topic" : "Queue")), is_of_sns));
   for (const XmlElement& event : element.all("Event")) {
     const auto is_named = [&](std::string_view name) { return policy::matches_pattern(event.text, name); };
     if (std::ranges::none_of(std::array{put, post, copy, complete, remove, mark}, is_named))

@@ -1,6 +1,8 @@
 // Writing, copying, tagging and deleting objects.
+#include "engine/base/ascii.h"
 #include "engine/base/base64.h"
 #include "engine/base/hash.h"
+#include "engine/base/parse_as.h"
 #include "engine/runtime/in_parallel.h"
 #include "services/files/defects.h"
 #include "services/files/object_attributes.h"
@@ -173,7 +175,7 @@ Task<Response> put_object(Call& call) {
   if (request.find_header("x-amz-copy-source") != nullptr) co_return co_await copy_object(call, std::move(step));
   CO_TRY(Names::Attributes attributes, describe_object(request.headers()));
   NewObject object(call, call.key(), std::move(step), std::move(attributes));
-  if (parse_number(request.header("content-length")).value_or(UINT64_MAX) > Names::small_bytes_max)
+  if (parse_as<uint64_t>(request.header("content-length")).value_or(UINT64_MAX) > Names::small_bytes_max)
     CO_TRY_STATUS(co_await object.ask_first());
   CO_TRY(const Received received, co_await receive_body(call, object.sink(), object.bytes_max()));
   CO_TRY(const ObjectAnswer stored, co_await object.publish(received));
@@ -387,7 +389,7 @@ Task<Response> delete_objects(Call& call) {
   co_await in_parallel(objects.size(), deleted_at_once,
                        [&](size_t i) -> Task<void> { outcomes[i] = co_await delete_listed(call, *objects[i]); });
 
-  const bool is_quiet = trimmed(document.text_of("Quiet")) == "true";
+  const bool is_quiet = trim(document.text_of("Quiet")) == "true";
   XmlWriter xml("DeleteResult");
   for (size_t i = 0; i < objects.size(); ++i) {
     const Checked<ObjectAnswer>& outcome = outcomes[i];

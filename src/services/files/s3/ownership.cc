@@ -1,5 +1,6 @@
 #include "services/files/s3/ownership.h"
 
+#include "engine/base/ascii.h"
 #include "services/files/object_attributes.h"
 #include "services/files/s3/public_block.h"
 #include "services/files/s3/request.h"
@@ -18,7 +19,7 @@ Checked<Ownership> Ownership::named(std::string_view name) {
 Checked<Ownership> Ownership::parse(BytesView document) {
   TRY(const XmlElement controls, XmlElement::parse(document, ownership_root));
   const XmlElement* rule = controls.children.size() == 1 ? controls.find("Rule") : nullptr;
-  if (Checked<Ownership> found = named(rule != nullptr ? trimmed(rule->text_of("ObjectOwnership")) : "")) return found;
+  if (Checked<Ownership> found = named(rule != nullptr ? trim(rule->text_of("ObjectOwnership")) : "")) return found;
   return malformed_xml("it has one Rule with BucketOwnerEnforced, BucketOwnerPreferred or ObjectWriter");
 }
 

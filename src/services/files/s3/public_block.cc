@@ -24,7 +24,7 @@ Checked<PublicBlock> PublicBlock::parse(BytesView document) {
   for (const XmlElement& element : configuration.children) {
     const auto flag =
         std::ranges::find_if(public_block_flags, [&](const auto& each) { return each.first == element.name; });
-    const std::string value = folded(trimmed(element.text));
+    const std::string value = folded(trim(element.text));
     if (flag == std::end(public_block_flags) || (value != "true" && value != "false"))
       return malformed_xml("each of its four settings is true or false");
     block.*flag->second = value == "true";

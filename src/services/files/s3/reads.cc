@@ -1,5 +1,7 @@
 // GetObject, HeadObject and GetObjectAttributes.
+#include "engine/base/ascii.h"
 #include "engine/base/base64.h"
+#include "engine/base/parse_as.h"
 #include "services/files/object_attributes.h"
 #include "services/files/s3/access.h"
 
@@ -106,8 +108,8 @@ Task<Response> send_content(Call& call, const OpenObject& object, Files::Range r
 }
 
 void add_object_parts(const Request& request, const Digests& digests, XmlWriter& xml) {
-  const uint64_t max = std::min<uint64_t>(parse_number(request.header("x-amz-max-parts")).value_or(1000), 1000);
-  const uint64_t after = parse_number(request.header("x-amz-part-number-marker")).value_or(0);
+  const uint64_t max = std::min<uint64_t>(parse_as<uint64_t>(request.header("x-amz-max-parts")).value_or(1000), 1000);
+  const uint64_t after = parse_as<uint64_t>(request.header("x-amz-part-number-marker")).value_or(0);
   const uint64_t begin = std::min<uint64_t>(after, digests.parts.size());
   const uint64_t end = std::min<uint64_t>(begin + max, digests.parts.size());
   xml.open("ObjectParts").number("PartsCount", digests.part_count).number("PartNumberMarker", after);
@@ -157,7 +159,7 @@ Task<Response> get_object(Call& call) {
 Task<Response> get_object_attributes(Call& call) {
   CO_TRY(const OpenObject object,
          co_await open_to_read(call, call.bucket, call.key(), {.version = call.version}, "GetObjectAttributes"));
-  const std::vector<std::string_view> wanted = split_list(call.request.header("x-amz-object-attributes"));
+  const std::vector<std::string_view> wanted = list_items(call.request.header("x-amz-object-attributes"));
   const auto wants = [&](std::string_view name) { return std::ranges::count(wanted, name) > 0; };
   const Digests digests = object.digests();
   XmlWriter xml("GetObjectAttributesResponse");

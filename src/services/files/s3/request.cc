@@ -46,7 +46,7 @@ std::optional<WallTime> from_timestamp(const std::string& text) {
 }
 
 bool names_etag(std::string_view list, std::string_view etag) {
-  return std::ranges::any_of(split_list(list), [&](auto each) { return each == "*" || plain_etag(each) == etag; });
+  return std::ranges::any_of(list_items(list), [&](auto each) { return each == "*" || plain_etag(each) == etag; });
 }
 
 }  // namespace
@@ -90,7 +90,7 @@ std::string_view Request::parameter(std::string_view name) const {
 
 Checked<uint32_t> Request::count(std::string_view name, uint32_t most) const {
   if (parameter(name).empty()) return most;
-  const std::optional<uint64_t> number = parse_number(parameter(name));
+  const std::optional<uint64_t> number = parse_as<uint64_t>(parameter(name));
   if (!number) return invalid_argument(fmt::format("Provided {} not an integer or within integer range", name));
   return static_cast<uint32_t>(std::min<uint64_t>(*number, most));
 }
@@ -176,23 +176,8 @@ Checked<CopiedObject> CopiedObject::parse(std::string_view header) {
   return CopiedObject{.bucket = path.substr(0, slash), .key = path.substr(slash + 1), .version = version};
 }
 
-std::string_view trimmed(std::string_view text) {
-  constexpr std::string_view spaces = " \t\r\n";
-  text.remove_prefix(std::min(text.find_first_not_of(spaces), text.size()));
-  return text.substr(0, text.find_last_not_of(spaces) + 1);
-}
-
-std::vector<std::string_view> split_list(std::string_view text) {
-  std::vector<std::string_view> items;
-  for (const auto part : std::views::split(text, ','))
-    if (const std::string_view item = trimmed(std::string_view(part)); !item.empty()) items.push_back(item);
-  return items;
-}
-
-std::optional<uint64_t> parse_number(std::string_view text) { return parse_as<uint64_t>(text); }
-
 std::string_view plain_etag(std::string_view etag) {
-  etag = trimmed(etag);
+  etag = trim(etag);
   if (etag.starts_with("W/")) etag.remove_prefix(2);
   const bool is_quoted = etag.size() >= 2 && etag.starts_with('"') && etag.ends_with('"');
   return is_quoted ? etag.substr(1, etag.size() - 2) : etag;
@@ -221,7 +206,7 @@ std::optional<ByteRange> ByteRange::parse(std::string_view header) {
   const size_t dash = header.find('-');
   if (!header.starts_with(unit) || dash == header.npos) return std::nullopt;
   const std::string_view first = header.substr(unit.size(), dash - unit.size()), last = header.substr(dash + 1);
-  const ByteRange range{.first = parse_number(first), .last = parse_number(last)};
+  const ByteRange range{.first = parse_as<uint64_t>(first), .last = parse_as<uint64_t>(last)};
   if ((!range.first && !first.empty()) || (!range.last && !last.empty())) return std::nullopt;
   if (!range.first && !range.last) return std::nullopt;
   if (range.first && range.last && *range.last < *range.first) return std::nullopt;

@@ -68,11 +68,6 @@ struct CopiedObject {
   static Checked<CopiedObject> parse(std::string_view header);
 };
 
-std::string_view trimmed(std::string_view text);
-/// The items between commas, trimmed; no empty ones.
-std::vector<std::string_view> split_list(std::string_view text);
-/// None unless it is digits only.
-std::optional<uint64_t> parse_number(std::string_view text);
 /// Without quotes and the mark of a weak one.
 std::string_view plain_etag(std::string_view etag);
 std::string quoted(std::string_view etag);

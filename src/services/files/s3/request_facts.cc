@@ -1,5 +1,8 @@
 #include "services/files/s3/request_facts.h"
 
+#include "engine/base/ascii.h"
+#include "engine/base/parse_as.h"
+
 namespace asterism::s3 {
 
 using policy::Values;
@@ -53,7 +56,7 @@ Values fact_of_listing(const Request& request, const Act& act, std::string_view 
   // HeadBucket needs s3:ListBucket too, and lists nothing.
   if (request.http().method != HttpMethod::get || !act.action.starts_with("ListBucket")) return absent_value();
   if (name != "max-keys") return value_if(request.http().parameter(name));
-  const std::optional<uint64_t> number = parse_number(request.parameter(name));
+  const std::optional<uint64_t> number = parse_as<uint64_t>(request.parameter(name));
   return number && !request.has("uploads") ? one_value(std::to_string(*number)) : absent_value();
 }
 
@@ -91,7 +94,7 @@ Values fact_of_precondition(const Request& request, const Act& act, std::string_
   if (act.etag) return name == "if-match" ? one_value(std::string(*act.etag)) : absent_value();
   const bool deletes = request.http().method == HttpMethod::delete_ && act.action == "DeleteObject";
   if (!deletes && !puts_whole_object(request) && !completes_upload(request)) return absent_value();
-  const std::vector<std::string_view> etags = split_list(request.header(name));
+  const std::vector<std::string_view> etags = list_items(request.header(name));
   if (name == "if-match") return etags.empty() ? absent_value() : one_value(std::string(request.header(name)));
   // Only "*" keeps an object from being overwritten, and AWS accepts no other value.
   return std::ranges::count(etags, "*") > 0 ? one_value("*") : absent_value();

@@ -4,6 +4,7 @@
 
 #include "engine/base/base64.h"
 #include "engine/base/digest.h"
+#include "engine/base/parse_as.h"
 
 namespace asterism::s3 {
 
@@ -40,7 +41,7 @@ Done check_skew(std::optional<WallTime> time, WallTime now) {
 
 Done check_lifetime(const Request& request, const AwsSignature& signature, WallTime now) {
   const std::optional<WallTime> begin = parse_basic_time(signature.time);
-  const std::optional<uint64_t> seconds = parse_number(request.parameter("X-Amz-Expires"));
+  const std::optional<uint64_t> seconds = parse_as<uint64_t>(request.parameter("X-Amz-Expires"));
   if (!begin || !seconds || *seconds > presigned_seconds_max)
     return access_denied(
         fmt::format("A presigned address needs X-Amz-Date, and X-Amz-Expires of at most {}.", presigned_seconds_max));
@@ -121,7 +122,7 @@ Checked<Signer> signer_of_version_2(const Request& request, const AccessState* a
     const std::string_view own_date = request.header("x-amz-date");
     time = own_date.empty() ? request.header("date") : "";
     if (access != nullptr) TRY_STATUS(check_skew(parse_http_time(own_date.empty() ? time : own_date), now));
-  } else if (parse_number(time).value_or(0) <= static_cast<uint64_t>(now.us / 1'000'000)) {
+  } else if (parse_as<uint64_t>(time).value_or(0) <= static_cast<uint64_t>(now.us / 1'000'000)) {
     return access_denied("Request has expired");
   }
   return signer_with_key(access, key_id, [&](BytesView secret) {

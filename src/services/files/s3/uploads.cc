@@ -1,6 +1,8 @@
 // Multipart uploads.
+#include "engine/base/ascii.h"
 #include "engine/base/base64.h"
 #include "engine/base/digest.h"
+#include "engine/base/parse_as.h"
 #include "engine/runtime/slices.h"
 #include "services/files/object_attributes.h"
 #include "services/files/s3/access.h"
@@ -201,11 +203,11 @@ Checked<std::vector<const UploadPart*>> choose_parts(const XmlElement& document,
   std::vector<const UploadPart*> chosen;
   for (const XmlElement& wanted : document.all("Part")) {
     spend_work(10);
-    const uint64_t number = parse_number(trimmed(wanted.text_of("PartNumber"))).value_or(0);
+    const uint64_t number = parse_as<uint64_t>(trim(wanted.text_of("PartNumber"))).value_or(0);
     if (!chosen.empty() && number <= chosen.back()->number())
       return fault(400, "InvalidPartOrder", "The list of parts was not in ascending order.");
     const auto found = whole.parts.find(static_cast<uint32_t>(std::min<uint64_t>(number, UINT32_MAX)));
-    const std::string_view checksum = kind ? trimmed(wanted.text_of(names_of(*kind).element)) : "";
+    const std::string_view checksum = kind ? trim(wanted.text_of(names_of(*kind).element)) : "";
     if (found == whole.parts.end() || plain_etag(wanted.text_of("ETag")) != to_hex(found->second.md5()) ||
         (!checksum.empty() && checksum != to_base64(found->second.checksum())))
       return fault(400, "InvalidPart",
@@ -245,7 +247,7 @@ Checked<Digests> plan_completion(const Request& request, const XmlElement& docum
     bytes += part->bytes();
     digests.parts.push_back({.bytes = part->bytes(), .checksum = part->checksum()});
   }
-  if (parse_number(request.header("x-amz-mp-object-size")).value_or(bytes) != bytes)
+  if (parse_as<uint64_t>(request.header("x-amz-mp-object-size")).value_or(bytes) != bytes)
     return invalid_request("The provided 'x-amz-mp-object-size' header value does not match what was computed.");
   digests.upload = whole.upload.id();
   digests.part_count = static_cast<uint32_t>(chosen.size());

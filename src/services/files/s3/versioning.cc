@@ -1,6 +1,7 @@
 // Versioning and object locks: their configurations, and the retention and legal hold of a version.
 #include "engine/base/ascii.h"
 #include "engine/base/calendar.h"
+#include "engine/base/parse_as.h"
 #include "services/files/flat/locks.h"
 #include "services/files/object_attributes.h"
 #include "services/files/s3/access.h"
@@ -67,7 +68,7 @@ Task<Response> change_versioning(Call& call) {
     const bool is_off = (part.name == "MfaDelete" || part.name == "MFADelete") && part.text == "Disabled";
     if (part.name != "Status" && !is_off) co_return not_implemented(part.name + " of versioning");
   }
-  const std::string_view status = trimmed(document.text_of("Status"));
+  const std::string_view status = trim(document.text_of("Status"));
   if (status != "Enabled" && status != "Suspended") co_return malformed_xml("Status is Enabled or Suspended");
   // Terraform suspends the versioning of buckets that never had any. A directory keeps none as it is.
   if (status == "Suspended" && !call.bucket.flat) co_return empty_response();
@@ -107,16 +108,16 @@ Task<Response> get_lock_configuration(Call& call) {
 /// Only the fields of the default retention are set.
 Checked<FlatBucket> parse_lock_configuration(const XmlElement& document) {
   constexpr uint64_t years_max = 100, days_max = 365 * years_max;
-  if (trimmed(document.text_of("ObjectLockEnabled")) != "Enabled") return malformed_xml("ObjectLockEnabled is Enabled");
+  if (trim(document.text_of("ObjectLockEnabled")) != "Enabled") return malformed_xml("ObjectLockEnabled is Enabled");
   FlatBucket wanted;
   const XmlElement* rule = document.find("Rule");
   if (rule == nullptr) return wanted;
   const XmlElement* retention = rule->find("DefaultRetention");
-  const auto mode = parse_retention_mode(retention != nullptr ? trimmed(retention->text_of("Mode")) : "");
+  const auto mode = parse_retention_mode(retention != nullptr ? trim(retention->text_of("Mode")) : "");
   if (!mode) return malformed_xml("Mode is GOVERNANCE or COMPLIANCE");
   const bool has_days = retention->find("Days") != nullptr;
   if (has_days == (retention->find("Years") != nullptr)) return malformed_xml("a retention has either Days or Years");
-  const uint64_t count = parse_number(trimmed(retention->text_of(has_days ? "Days" : "Years"))).value_or(0);
+  const uint64_t count = parse_as<uint64_t>(trim(retention->text_of(has_days ? "Days" : "Years"))).value_or(0);
   if (count == 0 || count > (has_days ? days_max : years_max))
     return fault(400, "InvalidRetentionPeriod", fmt::format("A retention lasts from a day to {} years.", years_max));
   wanted.set_retention_mode(static_cast<uint32_t>(*mode));
@@ -183,7 +184,7 @@ Task<Response> set_lock(Call& call, const std::string& name, Bytes value) {
 Task<Response> put_retention(Call& call) {
   CO_TRY_STATUS(call.check_signed_or_policy());
   CO_TRY(const XmlElement document, co_await receive_document(call, "Retention"));
-  const std::string mode_text(trimmed(document.text_of("Mode"))), until(trimmed(document.text_of("RetainUntilDate")));
+  const std::string mode_text(trim(document.text_of("Mode"))), until(trim(document.text_of("RetainUntilDate")));
   HttpHeaders said{{"x-amz-object-lock-mode", mode_text}, {"x-amz-object-lock-retain-until-date", until}};
   CO_TRY_STATUS(co_await authorize_document(call, "PutObjectRetention", std::move(said)));
   CO_TRY_STATUS(check_has_locks(call.bucket));
@@ -208,7 +209,7 @@ Task<Response> change_legal_hold(Call& call, std::string_view status) {
 Task<Response> put_legal_hold(Call& call) {
   CO_TRY_STATUS(call.check_signed_or_policy());
   CO_TRY(const XmlElement document, co_await receive_document(call, "LegalHold"));
-  const std::string status(trimmed(document.text_of("Status")));
+  const std::string status(trim(document.text_of("Status")));
   CO_TRY_STATUS(co_await authorize_document(call, "PutObjectLegalHold", {{"x-amz-object-lock-legal-hold", status}}));
   AuditedAct act = call.audit(fmt::format("SET LEGAL HOLD OF {:?} IN BUCKET", call.key()));
   co_return recorded(act, co_await change_legal_hold(call, status));

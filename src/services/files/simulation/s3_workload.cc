@@ -1,6 +1,7 @@
 #include "services/files/simulation/s3_workload.h"
 
 #include "engine/base/digest.h"
+#include "engine/base/parse_as.h"
 #include "front/http/http_client.h"
 #include "services/files/s3/request.h"
 #include "services/files/s3/xml.h"
@@ -138,7 +139,7 @@ class ObjectLoad final : public Workload {
   Task<Result<Seen>> read(size_t client, std::string_view key, std::string query = {}) {
     CO_TRY(const HttpResponse response, co_await call(client, HttpMethod::get, percent_encode(key, "/") + query));
     if (response.status == 404) co_return Seen();
-    const size_t number = s3::parse_number(BytesView(response.body).substr(0, response.body.find('\n'))).value_or(0);
+    const size_t number = parse_as<uint64_t>(BytesView(response.body).substr(0, response.body.find('\n'))).value_or(0);
     const std::string* etag = response.header("ETag");
     if (etag == nullptr || number >= versions_.size() || versions_[number].key != key ||
         versions_[number].md5 != md5(response.body))

@@ -5,6 +5,8 @@
 #include <charconv>
 #include <cmath>
 
+#include "engine/base/parse_as.h"
+
 namespace asterism::keys::resp {
 
 namespace {
@@ -33,18 +35,13 @@ FixedPoint to_fixed_point(BytesView text, double number) {
 
 std::optional<int64_t> parse_integer(BytesView text) {
   if ((text.starts_with('0') && text.size() > 1) || text.starts_with("-0")) return std::nullopt;
-  int64_t number = 0;
-  const auto [end, error] = std::from_chars(text.begin(), text.end(), number);
-  if (error != std::errc() || end != text.end()) return std::nullopt;
-  return number;
+  return parse_as<int64_t>(text);
 }
 
 std::optional<double> parse_double(BytesView text) {
   if (text.starts_with('+') && !text.starts_with("+-")) text.remove_prefix(1);
-  double number = 0;
-  const auto [end, error] = std::from_chars(text.begin(), text.end(), number);
-  if (error != std::errc() || end != text.end() || std::isnan(number)) return std::nullopt;
-  return number;
+  const std::optional<double> number = parse_as<double>(text);
+  return number && !std::isnan(*number) ? number : std::nullopt;
 }
 
 std::optional<std::string> add_decimals(BytesView first, BytesView second) {

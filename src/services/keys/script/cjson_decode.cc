@@ -1,11 +1,11 @@
 // cjson.decode. It takes what Redis's cjson takes, which is more than JSON: any byte in a string, and the numbers of
 // strtod. Errors name tokens as cjson does.
 #include <algorithm>
-#include <charconv>
 #include <cstdlib>
 #include <optional>
 
 #include "engine/base/ascii.h"
+#include "engine/base/parse_as.h"
 #include "engine/base/utf8.h"
 #include "services/keys/script/libraries.h"
 #include "services/keys/script/session.h"
@@ -127,10 +127,7 @@ class JsonDecoder {
   std::optional<uint32_t> unit_at(size_t at) const {
     const BytesView escape = text_.substr(at, unit_bytes);
     if (escape.size() < unit_bytes || !escape.starts_with("\\u")) return std::nullopt;
-    uint32_t unit = 0;
-    const char* end = escape.data() + unit_bytes;
-    if (std::from_chars(escape.data() + 2, end, unit, 16).ptr != end) return std::nullopt;
-    return unit;
+    return parse_as<uint32_t>(escape.substr(2), 16);
   }
 
   bool take_unicode_escape(Bytes& string) {

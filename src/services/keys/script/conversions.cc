@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdlib>
 
+#include "engine/base/ascii.h"
 #include "services/keys/script/session.h"
 
 namespace asterism::keys::script {
@@ -220,9 +221,7 @@ void push_error_table(lua_State* lua, BytesView text) {
   charge(text.size());
   const size_t space = text.find(' ');
   const bool has_code = space != BytesView::npos;
-  BytesView message = has_code ? text.substr(space + 1) : text;
-  message.remove_prefix(std::min(message.find_first_not_of("\r\n"), message.size()));
-  message = message.substr(0, message.find_last_not_of("\r\n") + 1);
+  const BytesView message = trim(has_code ? text.substr(space + 1) : text, "\r\n");
   push_bytes(lua, has_code ? text.substr(0, space + 1) : "ERR ");
   push_bytes(lua, message);
   lua_concat(lua, 2);

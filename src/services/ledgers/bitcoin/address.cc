@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "engine/base/ascii.h"
 #include "engine/base/radix.h"
 #include "services/ledgers/bitcoin/output_form.h"
 #include "services/ledgers/bitcoin/script.h"
@@ -87,9 +88,7 @@ std::string encode_bech32(uint8_t version, BytesView program) {
 }
 
 std::optional<Bytes> decode_bech32(std::string_view text) {
-  std::string lower(text);
-  std::ranges::transform(lower, lower.begin(),
-                         [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; });
+  const std::string lower = folded(text);
   const bool is_mixed = lower != text && std::ranges::any_of(text, [](char c) { return c >= 'a' && c <= 'z'; });
   const size_t begin = human_part.size() + 1;
   if (is_mixed || !lower.starts_with(std::string(human_part) + "1") || lower.size() <= begin + bech32_checksum) {

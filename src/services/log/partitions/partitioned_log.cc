@@ -2,9 +2,9 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 
 #include "engine/base/hash.h"
+#include "engine/base/parse_as.h"
 #include "engine/runtime/io.h"
 #include "engine/runtime/timeout.h"
 #include "services/log/defects.h"
@@ -21,10 +21,8 @@ std::string folder_of(ShardId group) { return fmt::format("{}/{}", partitions_fo
 
 /// None for what lies beside the partitions' folders, such as damaged files that were set aside.
 std::optional<ShardId> group_of_folder(const std::string& name) {
-  ShardId group;
-  const auto read = std::from_chars(name.data(), name.data() + name.size(), group.value);
-  if (read.ec != std::errc() || read.ptr != name.data() + name.size()) return std::nullopt;
-  return group;
+  const auto number = parse_as<decltype(ShardId::value)>(name);
+  return number ? std::optional(ShardId{*number}) : std::nullopt;
 }
 
 }  // namespace

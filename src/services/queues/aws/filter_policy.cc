@@ -1,13 +1,13 @@
 #include "services/queues/aws/filter_policy.h"
 
 #include <boost/json.hpp>
-#include <charconv>
 #include <cmath>
 #include <cstring>
 #include <map>
 #include <variant>
 
 #include "engine/base/ascii.h"
+#include "engine/base/parse_as.h"
 #include "engine/base/utf8.h"
 #include "engine/base/work.h"
 #include "front/http/url.h"
@@ -214,13 +214,11 @@ using FilterCondition =
 Result<FilterCondition> parse_cidr(BytesView range) {
   if (std::ranges::count(range, '/') != 1) return bad_policy("Malformed CIDR, one '/' required");
   const BytesView host = range.substr(0, range.find('/')), digits = range.substr(host.size() + 1);
-  size_t bits = 0;
-  if (const auto [end, error] = std::from_chars(digits.begin(), digits.end(), bits);
-      error != std::errc() || end != digits.end())
-    return bad_policy("Malformed CIDR, mask bits must be an integer");
+  const auto bits = parse_as<size_t>(digits);
+  if (!bits) return bad_policy("Malformed CIDR, mask bits must be an integer");
   const Bytes network = address_bits_of(host);
-  if (bits >= network.size()) return bad_policy("Nonstandard IP address: {}", host);
-  return TextCondition{.form = TextForm::address_bits, .wanted = network.substr(0, 1 + bits), .is_prefix = true};
+  if (*bits >= network.size()) return bad_policy("Nonstandard IP address: {}", host);
+  return TextCondition{.form = TextForm::address_bits, .wanted = network.substr(0, 1 + *bits), .is_prefix = true};
 }
 
 Result<FilterCondition> parse_numeric(const json::value& terms) {
@@ -435,9 +433,7 @@ void add_nested(json::object& to, BytesView name, json::value value) {
 /// The code unit of the escape \uXXXX at that position; 0 if there is none.
 uint16_t escaped_unit_at(BytesView text, size_t at) {
   if (text.size() < at + 6 || text.substr(at, 2) != "\\u") return 0;
-  const BytesView digits = text.substr(at + 2, 4);
-  uint16_t unit = 0;
-  return std::from_chars(digits.begin(), digits.end(), unit, 16).ptr == digits.end() ? unit : 0;
+  return parse_as<uint16_t>(text.substr(at + 2, 4), 16).value_or(0);
 }
 
 /// JSON allows half a pair, which JavaScript writes for a text that is cut within an emoji. Boost.JSON refuses it.

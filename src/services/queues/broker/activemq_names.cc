@@ -3,16 +3,13 @@
 #include <algorithm>
 #include <ranges>
 
+#include "engine/base/ascii.h"
+
 namespace asterism::queues {
 
 std::vector<Bytes> parts_of_composite(BytesView name) {
-  std::vector<Bytes> parts;
-  for (const auto each : std::views::split(name, ',')) {
-    const BytesView part(each);
-    const size_t first = part.find_first_not_of(' ');
-    if (first != BytesView::npos) parts.emplace_back(part.substr(first, part.find_last_not_of(' ') + 1 - first));
-  }
-  return parts;
+  const auto parts = list_items(name, ",", " ");
+  return {parts.begin(), parts.end()};
 }
 
 bool has_wildcard(BytesView name) {

@@ -1,10 +1,11 @@
 #include "services/streams/iceberg/features.h"
 
-#include <charconv>
 #include <map>
 #include <ranges>
 
+#include "engine/base/ascii.h"
 #include "engine/base/contains.h"
+#include "engine/base/parse_as.h"
 #include "services/streams/parquet/duck_types.h"
 
 namespace asterism::streams::iceberg {
@@ -48,11 +49,8 @@ std::vector<int32_t> type_arguments(std::string_view type, std::string_view open
   if (!type.starts_with(opening) || !type.ends_with(closing)) return {};
   std::vector<int32_t> numbers;
   for (const auto part : std::views::split(type.substr(opening.size(), type.size() - opening.size() - 1), ',')) {
-    std::string_view text(part);
-    while (text.starts_with(' ')) text.remove_prefix(1);
-    while (text.ends_with(' ')) text.remove_suffix(1);
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), numbers.emplace_back());
-    if (error != std::errc() || end != text.data() + text.size() || numbers.back() < 0) return {};
+    numbers.push_back(parse_as<int32_t>(trim(std::string_view(part), " ")).value_or(-1));
+    if (numbers.back() < 0) return {};
   }
   return numbers;
 }

@@ -5,12 +5,12 @@
 #include <google/protobuf/descriptor.h>
 
 #include <bit>
-#include <charconv>
 #include <cmath>
 #include <map>
 
 #include "engine/base/ascii.h"
 #include "engine/base/civil_date.h"
+#include "engine/base/parse_as.h"
 #include "services/streams/records/logical_values.h"
 #include "services/streams/types/array.h"
 #include "services/streams/types/formats.h"
@@ -292,9 +292,7 @@ SqlResult<uint64_t> bits_for(const PbField& field, const std::string& text) {
   }
   const Type type = sql_type_of_field(field);
   if (type == Type::numeric) {
-    uint64_t bits = 0;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), bits);
-    if (error == std::errc() && end == text.data() + text.size()) return bits;
+    if (const auto bits = parse_as<uint64_t>(text)) return *bits;
     return unfit_for_field(field, text);
   }
   TRY(const Value value, parse_text(type, text));

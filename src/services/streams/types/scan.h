@@ -9,13 +9,6 @@
 namespace asterism::streams {
 
 constexpr bool is_white_space(char c) { return c == ' ' || (c >= '\t' && c <= '\r'); }
-constexpr bool is_ascii_letter(char c) { return to_lower(c) >= 'a' && to_lower(c) <= 'z'; }
-
-/// -1 if it is no hexadecimal digit.
-constexpr int hex_digit_value(char c) {
-  if (is_digit(c)) return c - '0';
-  return to_lower(c) >= 'a' && to_lower(c) <= 'f' ? to_lower(c) - 'a' + 10 : -1;
-}
 
 std::string_view without_white_space(std::string_view text);
 

@@ -62,9 +62,7 @@ class Candidates {
     for (std::string_view word : words) {
       if (!in_capitals(word).starts_with(folded_)) continue;
       std::string text(word);
-      if (lower)
-        for (char& c : text)
-          if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
+      if (lower) text = folded(text);
       add(std::move(text));
     }
   }
@@ -91,9 +89,7 @@ struct Typed {
   std::string qualifier;      // of "keyspace." in front of it
 };
 
-bool is_word_character(char c) {
-  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_' || c == '"';
-}
+bool is_word_character(char c) { return is_alphanumeric(c) || c == '_' || c == '"'; }
 
 Typed take_apart(std::string_view statement) {
   Typed typed;

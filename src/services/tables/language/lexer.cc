@@ -28,17 +28,15 @@ static_assert(std::is_sorted(keywords.begin(), keywords.end(),
 constexpr size_t longest_keyword = 14;
 constexpr size_t scanned_bytes_per_work = 64;
 
-char lower(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; }
-bool is_letter(char c) { return lower(c) >= 'a' && lower(c) <= 'z'; }
-bool is_hex(char c) { return is_digit(c) || (lower(c) >= 'a' && lower(c) <= 'f'); }
-bool is_word(char c) { return is_letter(c) || is_digit(c) || c == '_'; }
+bool is_hex(char c) { return hex_digit_value(c) >= 0; }
+bool is_word(char c) { return is_ascii_letter(c) || is_digit(c) || c == '_'; }
 
 }  // namespace
 
 Keyword find_keyword(std::string_view word) {
   if (word.size() > longest_keyword) return Keyword::none;
   std::array<char, longest_keyword> buffer;
-  std::transform(word.begin(), word.end(), buffer.begin(), lower);
+  std::transform(word.begin(), word.end(), buffer.begin(), to_lower);
   std::string_view folded(buffer.data(), word.size());
   const auto* found = std::lower_bound(keywords.begin(), keywords.end(), folded,
                                        [](const KeywordInfo& info, std::string_view text) { return info.word < text; });
@@ -56,17 +54,13 @@ bool is_type_name(Keyword keyword) {
 
 std::string token_name(Keyword keyword) {
   if (keyword == Keyword::k_table) return "K_COLUMNFAMILY";
-  std::string name = "K_";
-  for (char c : keywords[static_cast<size_t>(keyword) - 1].word) {
-    name.push_back(c >= 'a' && c <= 'z' ? static_cast<char>(c - 32) : c);
-  }
-  return name;
+  return "K_" + in_capitals(keywords[static_cast<size_t>(keyword) - 1].word);
 }
 
 std::string Token::content() const {
   if (kind == Kind::word) {
     std::string folded(text);
-    std::transform(folded.begin(), folded.end(), folded.begin(), lower);
+    std::transform(folded.begin(), folded.end(), folded.begin(), to_lower);
     return folded;
   }
   if (kind == Kind::dollars) return std::string(text.substr(2, text.size() - 4));
@@ -140,7 +134,7 @@ Token Lexer::next() {
     if (size_t size = uuid_size()) return take(token, Token::Kind::uuid, size);
   }
   if (is_digit(c)) return number(token);
-  if (is_letter(c)) {
+  if (is_ascii_letter(c)) {
     size_t size = 1;
     while (is_word(at(offset_ + size))) ++size;
     if (c == 'P') {
@@ -225,7 +219,7 @@ size_t Lexer::duration_size() const {
     size_t unit = 0;
     for (std::string_view name : units) {
       bool same = true;
-      for (size_t i = 0; i < name.size(); ++i) same = same && lower(at(offset_ + size + digits + i)) == name[i];
+      for (size_t i = 0; i < name.size(); ++i) same = same && to_lower(at(offset_ + size + digits + i)) == name[i];
       if (!same) continue;
       unit = name.size();
       break;
@@ -263,7 +257,7 @@ size_t Lexer::iso_duration_size() const {
 }
 
 Token Lexer::number(Token token) {
-  if (at(offset_) == '0' && lower(at(offset_ + 1)) == 'x') {
+  if (at(offset_) == '0' && to_lower(at(offset_ + 1)) == 'x') {
     size_t size = 2;
     while (is_hex(at(offset_ + size)))
       if (++size % scanned_bytes_per_work == 0) spend_work(1);
@@ -278,7 +272,7 @@ Token Lexer::number(Token token) {
     ++size;
     while (is_digit(at(offset_ + size))) ++size;
   }
-  if (lower(at(offset_ + size)) == 'e') {
+  if (to_lower(at(offset_ + size)) == 'e') {
     size_t digits = at(offset_ + size + 1) == '+' || at(offset_ + size + 1) == '-' ? 2 : 1;
     if (is_digit(at(offset_ + size + digits))) {
       floating = true;

@@ -5,6 +5,7 @@
 #include <functional>
 #include <set>
 
+#include "engine/base/ascii.h"
 #include "engine/base/hash.h"
 #include "services/tables/schema/counter_tables.h"
 #include "services/tables/schema/index_rules.h"
@@ -227,9 +228,7 @@ size_t Keyspace::replication_factor() const {
   return sum;
 }
 
-bool fits_name(char c) {
-  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_';
-}
+bool fits_name(char c) { return is_alphanumeric(c) || c == '_'; }
 
 bool is_valid_name(std::string_view name, size_t length_max) {
   return !name.empty() && name.size() <= length_max && std::ranges::all_of(name, fits_name);

@@ -1,7 +1,8 @@
 #include "services/tables/service/shard_report.h"
 
 #include <boost/json.hpp>
-#include <charconv>
+
+#include "engine/base/parse_as.h"
 
 namespace asterism {
 namespace {
@@ -46,11 +47,9 @@ HttpResponse shards_page(const Member& member, const tables::Schema& schema, con
     return refused(404, fmt::format("there is no keyspace {}", *keyspace));
   auto next = cluster.shards().begin();
   if (const std::string* after = request.parameter("after")) {
-    ShardId last;
-    const char* end = after->data() + after->size();
-    const auto [stop, error] = std::from_chars(after->data(), end, last.value);
-    if (error != std::errc() || stop != end) return refused(400, "after must be the id of a shard");
-    next = cluster.shards().upper_bound(last);
+    const auto last = parse_as<decltype(ShardId::value)>(*after);
+    if (!last) return refused(400, "after must be the id of a shard");
+    next = cluster.shards().upper_bound(ShardId{*last});
   }
   boost::json::array shards;
   const auto wanted = [&](const Shard& shard) { return keyspace == nullptr || shard.scope == *keyspace; };

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <boost/json.hpp>
 
+#include "engine/base/ascii.h"
 #include "engine/base/hash.h"
 #include "front/service/services.h"
 
@@ -13,10 +14,9 @@ namespace {
 constexpr std::string_view checksum_word = "xxh3 ";
 constexpr size_t name_bytes_max = 64;
 
-bool is_plain(char c) { return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9'); }
-
 bool is_file_name(std::string_view name) {
-  return !name.empty() && name.size() <= 255 && is_plain(name.front()) && name.find('/') == std::string_view::npos;
+  return !name.empty() && name.size() <= 255 && is_alphanumeric(name.front()) &&
+         name.find('/') == std::string_view::npos;
 }
 
 /// Reads members and remembers whether all were there.
@@ -50,8 +50,8 @@ class Members {
 }  // namespace
 
 bool is_snapshot_name(std::string_view name) {
-  if (name.empty() || name.size() > name_bytes_max || !is_plain(name.front())) return false;
-  return std::ranges::all_of(name, [](char c) { return is_plain(c) || c == '.' || c == '_' || c == '-'; });
+  if (name.empty() || name.size() > name_bytes_max || !is_alphanumeric(name.front())) return false;
+  return std::ranges::all_of(name, [](char c) { return is_alphanumeric(c) || c == '.' || c == '_' || c == '-'; });
 }
 
 std::string snapshot_checksum(BytesView bytes) { return fmt::format("{:016x}", xxh3(bytes)); }

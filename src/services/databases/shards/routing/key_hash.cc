@@ -4,6 +4,7 @@
 #include <bit>
 #include <charconv>
 
+#include "engine/base/ascii.h"
 #include "engine/base/parse_as.h"
 
 namespace asterism::databases::shards {
@@ -91,9 +92,7 @@ KeyHash hash_of_integer(int64_t value) {
 }
 
 std::optional<KeyHash> hash_of_digits(std::string_view text) {
-  constexpr std::string_view blanks = " \t\n\r\f\v";
-  text.remove_prefix(std::min(text.size(), text.find_first_not_of(blanks)));
-  text = text.substr(0, text.find_last_not_of(blanks) + 1);
+  text = trim(text, " \t\n\r\f\v");
   if (text.starts_with('+')) text.remove_prefix(1);
   const auto value = parse_as<int64_t>(text);
   if (!value) return std::nullopt;

@@ -1,8 +1,8 @@
 #include "services/ledgers/bitcoin/rpc/call.h"
 
-#include <charconv>
 #include <cmath>
 
+#include "engine/base/parse_as.h"
 #include "services/ledgers/bitcoin/address.h"
 #include "services/ledgers/shown.h"
 
@@ -205,9 +205,9 @@ Outcome<std::string> Options::text_or(std::string_view name, std::string otherwi
 Outcome<int64_t> parse_amount(const Json& value) {
   double number = 0;
   if (const auto* text = value.if_string()) {
-    const char* end = text->data() + text->size();
-    const auto [at, error] = std::from_chars(text->data(), end, number);
-    if (error != std::errc() || at != end) return refuse(Code::type, "Invalid amount");
+    const auto parsed = parse_as<double>(*text);
+    if (!parsed) return refuse(Code::type, "Invalid amount");
+    number = *parsed;
   } else if (value.is_number()) {
     number = value.to_number<double>();
   } else {
