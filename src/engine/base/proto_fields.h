@@ -1,6 +1,6 @@
-// Protocol buffers field by field, for the few messages that every request passes. Generated classes allocate and copy
-// each field; these read views and write into one buffer. The bytes are the same as theirs if fields are written in the
-// order of their numbers.
+// Protocol buffers field by field, for the few messages that every request passes, for formats whose bytes are
+// prescribed, and for users' schemas. Generated classes allocate and copy each field; these read views and write into
+// one buffer. The bytes are the same as theirs if fields are written in the order of their numbers.
 #pragma once
 
 #include <utility>
@@ -21,8 +21,12 @@ class ProtoReader {
   [[gnu::always_inline]] bool next() {
     if (at_ == end_) return false;
     const uint64_t tag = take_varint();
-    const auto type = static_cast<WireType>(tag & 7);
     number_ = tag >> 3;
+    return next_value(static_cast<WireType>(tag & 7));
+  }
+  /// Reads a value that has no tag, as those of a packed field. False if it is malformed or missing.
+  [[gnu::always_inline]] bool next_value(WireType type) {
+    type_ = type;
     value_ = 0;
     bytes_ = {};
     if (type == WireType::sized)
@@ -37,9 +41,13 @@ class ProtoReader {
       fail();
     return !has_failed_;
   }
+  bool at_end() const { return at_ == end_; }
   bool failed() const { return has_failed_; }
 
   uint64_t number() const { return number_; }
+  WireType type() const { return type_; }
+  bool is_varint(uint64_t number) const { return number_ == number && type_ == WireType::varint; }
+  bool is_bytes(uint64_t number) const { return number_ == number && type_ == WireType::sized; }
   /// 0 if the field has bytes.
   uint64_t value() const { return value_; }
   /// Of a string or an inner message; otherwise empty.
@@ -50,6 +58,7 @@ class ProtoReader {
     uint64_t value = 0;
     for (unsigned shift = 0; at_ != end_ && shift < 64; shift += 7) {
       const auto byte = static_cast<uint8_t>(*at_++);
+      if (shift == 63 && byte > 1) break;
       value |= uint64_t{byte & 0x7fU} << shift;
       if (byte < 0x80) return value;
     }
@@ -70,8 +79,25 @@ class ProtoReader {
   const char* const end_;
   uint64_t number_ = 0, value_ = 0;
   BytesView bytes_;
+  WireType type_ = WireType::varint;
   bool has_failed_ = false;
 };
+
+// These three append at once, and also write a zero or empty value.
+
+inline void write_tag(ByteWriter& out, uint64_t number, WireType type) {
+  out.varint(number << 3 | std::to_underlying(type));
+}
+
+inline void write_number_field(ByteWriter& out, uint64_t number, uint64_t value) {
+  write_tag(out, number, WireType::varint);
+  out.varint(value);
+}
+
+inline void write_bytes_field(ByteWriter& out, uint64_t number, BytesView bytes) {
+  write_tag(out, number, WireType::sized);
+  out.sized(bytes);
+}
 
 /// What append_fields() gives its function: first one that only counts, then one that writes.
 template <bool writes>

@@ -2,8 +2,8 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/calendar.h"
+#include "engine/base/proto_fields.h"
 #include "services/content/ipld/dag_cbor.h"
-#include "services/content/ipld/proto_wire.h"
 
 namespace asterism::content {
 
@@ -25,10 +25,8 @@ struct IpnsEntry {
     data
   };
 
-  ProtoField fields[data + 1]{};  // by number
-
-  BytesView bytes_of(Field field) const { return fields[field].bytes; }
-  uint64_t number_of(Field field) const { return fields[field].value; }
+  BytesView bytes[data + 1]{};  // by the field's number
+  uint64_t numbers[data + 1]{};
 };
 
 std::unexpected<Error> invalid_record(std::string_view why) {
@@ -38,15 +36,18 @@ std::unexpected<Error> invalid_record(std::string_view why) {
 Result<IpnsEntry> decode_entry(BytesView bytes) {
   if (bytes.size() > IpnsRecord::bytes_max) return invalid_record("it has more than 10 KiB");
   IpnsEntry entry;
-  ByteReader in(bytes);
-  while (const std::optional<ProtoField> field = read_field(in))
-    if (field->number <= IpnsEntry::data) entry.fields[field->number] = *field;
-  if (in.failed()) return invalid_record("it is no protocol buffer");
+  ProtoReader field(bytes);
+  while (field.next()) {
+    if (field.number() > IpnsEntry::data) continue;
+    entry.bytes[field.number()] = field.bytes();
+    entry.numbers[field.number()] = field.value();
+  }
+  if (field.failed()) return invalid_record("it is no protocol buffer");
   return entry;
 }
 
 Result<IpnsRecord> record_of(const IpnsEntry& entry) {
-  const Result<Node> data = decode_dag_cbor(entry.bytes_of(IpnsEntry::data));
+  const Result<Node> data = decode_dag_cbor(entry.bytes[IpnsEntry::data]);
   if (!data) return invalid_record("it has no data of version 2");
   const Bytes* value = (*data)["Value"].as_bytes();
   const Bytes* validity = (*data)["Validity"].as_bytes();
@@ -54,10 +55,10 @@ Result<IpnsRecord> record_of(const IpnsEntry& entry) {
   const uint64_t ttl = (*data)["TTL"].as_unsigned().value_or(0);
   if (value == nullptr || validity == nullptr || !sequence || (*data)["ValidityType"].as_unsigned() != 0U)
     return invalid_record("its data lacks a field");
-  const bool has_v1 = !entry.bytes_of(IpnsEntry::signature_v1).empty() || !entry.bytes_of(IpnsEntry::value).empty();
-  const bool agree = entry.bytes_of(IpnsEntry::value) == *value && entry.bytes_of(IpnsEntry::validity) == *validity &&
-                     entry.number_of(IpnsEntry::sequence) == *sequence && entry.number_of(IpnsEntry::ttl) == ttl &&
-                     entry.number_of(IpnsEntry::validity_type) == 0;
+  const bool has_v1 = !entry.bytes[IpnsEntry::signature_v1].empty() || !entry.bytes[IpnsEntry::value].empty();
+  const bool agree = entry.bytes[IpnsEntry::value] == *value && entry.bytes[IpnsEntry::validity] == *validity &&
+                     entry.numbers[IpnsEntry::sequence] == *sequence && entry.numbers[IpnsEntry::ttl] == ttl &&
+                     entry.numbers[IpnsEntry::validity_type] == 0;
   if (has_v1 && !agree) return invalid_record("its fields of version 1 differ from its data");
   TRY(const WallTime until, from_rfc3339(*validity));
   const Result<Cid> binary = Cid::decode(*value);  // as the first records had it
@@ -105,12 +106,12 @@ Result<IpnsRecord> decode_record(BytesView bytes) {
 Result<IpnsRecord> verify_record(const PeerId& name, BytesView bytes, WallTime now) {
   TRY(const IpnsEntry entry, decode_entry(bytes));
   std::optional<PublicKey> key = name.public_key();
-  if (!entry.bytes_of(IpnsEntry::public_key).empty()) {
-    TRY(key, PublicKey::decode(entry.bytes_of(IpnsEntry::public_key)));
+  if (!entry.bytes[IpnsEntry::public_key].empty()) {
+    TRY(key, PublicKey::decode(entry.bytes[IpnsEntry::public_key]));
   }
   if (!key || PeerId::of(*key) != name) return invalid_record("its public key is not that of the name");
-  const Bytes message = std::string(signature_prefix).append(entry.bytes_of(IpnsEntry::data));
-  if (!key->verify(message, entry.bytes_of(IpnsEntry::signature_v2))) return invalid_record("its signature is wrong");
+  const Bytes message = std::string(signature_prefix).append(entry.bytes[IpnsEntry::data]);
+  if (!key->verify(message, entry.bytes[IpnsEntry::signature_v2])) return invalid_record("its signature is wrong");
   TRY(IpnsRecord record, record_of(entry));
   if (record.valid_until <= now) return invalid_record("it has expired");
   return record;

@@ -4,8 +4,8 @@
 #include <openssl/x509.h>
 
 #include "engine/base/assert.h"
+#include "engine/base/proto_fields.h"
 #include "services/content/identity/openssl.h"
-#include "services/content/ipld/proto_wire.h"
 
 namespace asterism::content {
 
@@ -48,13 +48,13 @@ OpenSsl<EVP_PKEY> key_of_seed(BytesView seed) {
 Result<PublicKey> PublicKey::decode(BytesView bytes) {
   if (bytes.size() > bytes_max)
     return fail(ErrorCode::invalid_argument, "a public key has at most {} bytes", bytes_max);
-  ByteReader in(bytes);
-  const std::optional<ProtoField> type = read_field(in);
-  const std::optional<ProtoField> data = read_field(in);
-  if (!type || !data) return fail(ErrorCode::invalid_argument, "the public key is malformed");
-  if (type->value > static_cast<uint64_t>(KeyType::ecdsa))
-    return fail(ErrorCode::invalid_argument, "the public key has the unknown type {}", type->value);
-  PublicKey key{.type = static_cast<KeyType>(type->value), .data = Bytes(data->bytes)};
+  ProtoReader field(bytes);
+  const bool has_type = field.next();
+  const uint64_t type = field.value();
+  if (!has_type || !field.next()) return fail(ErrorCode::invalid_argument, "the public key is malformed");
+  if (type > static_cast<uint64_t>(KeyType::ecdsa))
+    return fail(ErrorCode::invalid_argument, "the public key has the unknown type {}", type);
+  PublicKey key{.type = static_cast<KeyType>(type), .data = Bytes(field.bytes())};
   // Another encoding of the same key would have another peer id.
   if (key.encode() != bytes) return fail(ErrorCode::invalid_argument, "the public key is malformed");
   if (key.type == KeyType::ed25519 && key.data.size() != ed25519_key_bytes)

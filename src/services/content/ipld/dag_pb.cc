@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "services/content/ipld/proto_wire.h"
+#include "engine/base/proto_fields.h"
 
 namespace asterism::content {
 
@@ -18,30 +18,28 @@ std::unexpected<Error> malformed_pb(std::string_view why) {
 }
 
 Result<PbLink> decode_pb_link(BytesView bytes) {
-  ByteReader in(bytes);
-  std::optional<ProtoField> field = read_field(in);
-  if (!field || !field->is_bytes(pb_field::hash)) return malformed_pb("a link does not begin with its Hash");
-  Result<Cid> cid = Cid::decode(field->bytes);
+  ProtoReader field(bytes);
+  if (!field.next() || !field.is_bytes(pb_field::hash)) return malformed_pb("a link does not begin with its Hash");
+  Result<Cid> cid = Cid::decode(field.bytes());
   if (!cid) return malformed_pb("the Hash of a link is no CID");
   PbLink link{.cid = std::move(*cid)};
-  field = read_field(in);
-  if (field && field->is_bytes(pb_field::name)) {
-    link.name = field->bytes;
-    field = read_field(in);
+  bool has_field = field.next();
+  if (has_field && field.is_bytes(pb_field::name)) {
+    link.name = field.bytes();
+    has_field = field.next();
   }
-  if (field && field->is_number(pb_field::tsize)) {
-    link.tsize = field->value;
-    field = read_field(in);
+  if (has_field && field.is_varint(pb_field::tsize)) {
+    link.tsize = field.value();
+    has_field = field.next();
   }
-  if (field || in.failed()) return malformed_pb("a field of a link is unknown, repeated or out of order");
+  if (has_field || field.failed()) return malformed_pb("a field of a link is unknown, repeated or out of order");
   return link;
 }
 
 bool has_pb_name(BytesView link, std::string_view name) {
-  ByteReader in(link);
-  (void)read_field(in);  // the Hash
-  const std::optional<ProtoField> field = read_field(in);
-  return field && field->is_bytes(pb_field::name) && field->bytes == name;
+  ProtoReader field(link);
+  const bool has_hash = field.next();
+  return has_hash && field.next() && field.is_bytes(pb_field::name) && field.bytes() == name;
 }
 
 Result<PbLink> to_pb_link(const Node& node) {
@@ -71,22 +69,22 @@ Bytes encode_dag_pb(const PbNode& node) {
 }
 
 Result<PbNode> decode_dag_pb(BytesView block, std::optional<std::string_view> only_named) {
-  ByteReader in(block);
+  ProtoReader field(block);
   PbNode node;
   bool links_have_ended = false;  // old blocks have Data first, but none has it between links
-  while (const std::optional<ProtoField> field = read_field(in)) {
-    if (field->is_bytes(pb_field::data) && !node.data) {
-      node.data = field->bytes;
+  while (field.next()) {
+    if (field.is_bytes(pb_field::data) && !node.data) {
+      node.data = field.bytes();
       links_have_ended = !node.links.empty();
-    } else if (field->is_bytes(pb_field::links) && !links_have_ended) {
-      if (only_named && !has_pb_name(field->bytes, *only_named)) continue;
-      TRY(PbLink link, decode_pb_link(field->bytes));
+    } else if (field.is_bytes(pb_field::links) && !links_have_ended) {
+      if (only_named && !has_pb_name(field.bytes(), *only_named)) continue;
+      TRY(PbLink link, decode_pb_link(field.bytes()));
       node.links.push_back(std::move(link));
     } else {
       return malformed_pb("a field is unknown, repeated or out of order");
     }
   }
-  if (in.failed()) return malformed_pb("a field is cut off");
+  if (field.failed()) return malformed_pb("a field is cut off");
   return node;
 }
 

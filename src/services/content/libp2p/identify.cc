@@ -1,6 +1,6 @@
 #include "services/content/libp2p/identify.h"
 
-#include "services/content/ipld/proto_wire.h"
+#include "engine/base/proto_fields.h"
 
 namespace asterism::content {
 
@@ -17,16 +17,16 @@ static std::string printable_text(BytesView bytes) {
 
 Result<Identify> Identify::decode(BytesView bytes) {
   Identify told;
-  ByteReader in(bytes);
-  while (const std::optional<ProtoField> field = read_field(in)) {
-    if (field->is_bytes(identify_field::agent)) told.agent = printable_text(field->bytes);
-    if (field->is_bytes(identify_field::protocol) && told.protocols.size() < protocols_max)
-      told.protocols.push_back(printable_text(field->bytes));
-    if (field->is_bytes(identify_field::listen_address) && told.listens_at.size() < addresses_max) {
-      if (Result<Multiaddr> address = Multiaddr::decode(field->bytes)) told.listens_at.push_back(std::move(*address));
+  ProtoReader field(bytes);
+  while (field.next()) {
+    if (field.is_bytes(identify_field::agent)) told.agent = printable_text(field.bytes());
+    if (field.is_bytes(identify_field::protocol) && told.protocols.size() < protocols_max)
+      told.protocols.push_back(printable_text(field.bytes()));
+    if (field.is_bytes(identify_field::listen_address) && told.listens_at.size() < addresses_max) {
+      if (Result<Multiaddr> address = Multiaddr::decode(field.bytes())) told.listens_at.push_back(std::move(*address));
     }
   }
-  if (in.failed()) return fail(ErrorCode::corrupt, "the peer's identify message is malformed");
+  if (field.failed()) return fail(ErrorCode::corrupt, "the peer's identify message is malformed");
   return told;
 }
 

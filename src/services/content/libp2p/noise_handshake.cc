@@ -3,8 +3,8 @@
 #include <openssl/err.h>
 
 #include "engine/base/digest.h"
+#include "engine/base/proto_fields.h"
 #include "services/content/identity/openssl.h"
-#include "services/content/ipld/proto_wire.h"
 
 namespace asterism::content {
 
@@ -148,13 +148,13 @@ Bytes NoiseHandshake::payload(BytesView static_public) const {
 
 Status NoiseHandshake::check_payload(BytesView bytes, BytesView static_public) {
   BytesView encoded_key, signature;
-  ByteReader in(bytes);
-  while (const std::optional<ProtoField> field = read_field(in)) {
-    if (field->is_bytes(identity_key_field)) encoded_key = field->bytes;
-    if (field->is_bytes(identity_signature_field)) signature = field->bytes;
+  ProtoReader field(bytes);
+  while (field.next()) {
+    if (field.is_bytes(identity_key_field)) encoded_key = field.bytes();
+    if (field.is_bytes(identity_signature_field)) signature = field.bytes();
   }
   const Result<PublicKey> key = PublicKey::decode(encoded_key);
-  if (in.failed() || !key || !key->verify(Bytes(static_key_context).append(static_public), signature))
+  if (field.failed() || !key || !key->verify(Bytes(static_key_context).append(static_public), signature))
     return fail(ErrorCode::corrupt, "the peer has not proved its identity");
   remote_ = PeerId::of(*key);
   return {};

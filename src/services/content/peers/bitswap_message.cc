@@ -1,6 +1,6 @@
 #include "services/content/peers/bitswap_message.h"
 
-#include "services/content/ipld/proto_wire.h"
+#include "engine/base/proto_fields.h"
 
 namespace asterism::content {
 
@@ -22,8 +22,8 @@ namespace presence_field {
 constexpr uint64_t cid = 1, is_absent = 2;
 }
 
-Status check_bitswap_form(const ByteReader& in) {
-  if (in.failed()) return fail(ErrorCode::corrupt, "a message of bitswap is malformed");
+Status check_bitswap_form(const ProtoReader& field) {
+  if (field.failed()) return fail(ErrorCode::corrupt, "a message of bitswap is malformed");
   return {};
 }
 
@@ -31,39 +31,39 @@ Status read_want(BytesView bytes, std::vector<WantlistEntry>& wants) {
   WantlistEntry want;
   BytesView cid_bytes;
   bool cancels = false;
-  ByteReader in(bytes);
-  while (const std::optional<ProtoField> field = read_field(in)) {
-    if (field->is_bytes(want_field::cid)) cid_bytes = field->bytes;
-    if (field->is_number(want_field::priority)) want.priority = static_cast<int32_t>(field->value);
-    if (field->is_number(want_field::cancel)) cancels = field->value != 0;
-    if (field->is_number(want_field::wants_have) && field->value != 0) want.kind = WantlistEntry::Kind::have;
-    if (field->is_number(want_field::send_dont_have)) want.sends_dont_have = field->value != 0;
+  ProtoReader field(bytes);
+  while (field.next()) {
+    if (field.is_bytes(want_field::cid)) cid_bytes = field.bytes();
+    if (field.is_varint(want_field::priority)) want.priority = static_cast<int32_t>(field.value());
+    if (field.is_varint(want_field::cancel)) cancels = field.value() != 0;
+    if (field.is_varint(want_field::wants_have) && field.value() != 0) want.kind = WantlistEntry::Kind::have;
+    if (field.is_varint(want_field::send_dont_have)) want.sends_dont_have = field.value() != 0;
   }
   if (cancels) want.kind = WantlistEntry::Kind::cancel;
   if (Result<Cid> cid = Cid::decode(cid_bytes)) {
     want.cid = std::move(*cid);
     wants.push_back(std::move(want));
   }
-  return check_bitswap_form(in);
+  return check_bitswap_form(field);
 }
 
 Status read_wantlist(BytesView bytes, BitswapMessage& message) {
-  ByteReader in(bytes);
-  while (const std::optional<ProtoField> field = read_field(in)) {
-    if (field->is_number(wantlist_field::full)) message.replaces_wantlist = field->value != 0;
-    if (field->is_bytes(wantlist_field::entry) && message.wants.size() < BitswapMessage::entries_max)
-      TRY_STATUS(read_want(field->bytes, message.wants));
+  ProtoReader field(bytes);
+  while (field.next()) {
+    if (field.is_varint(wantlist_field::full)) message.replaces_wantlist = field.value() != 0;
+    if (field.is_bytes(wantlist_field::entry) && message.wants.size() < BitswapMessage::entries_max)
+      TRY_STATUS(read_want(field.bytes(), message.wants));
   }
-  return check_bitswap_form(in);
+  return check_bitswap_form(field);
 }
 
 Status read_sent_block(const Buffer& bytes, std::vector<SentBlock>& blocks) {
   SentBlock block;
   BytesView prefix_bytes;
-  ByteReader in(bytes);
-  while (const std::optional<ProtoField> field = read_field(in)) {
-    if (field->is_bytes(block_field::prefix)) prefix_bytes = field->bytes;
-    if (field->is_bytes(block_field::data)) block.bytes = bytes.slice(field->bytes);
+  ProtoReader field(bytes);
+  while (field.next()) {
+    if (field.is_bytes(block_field::prefix)) prefix_bytes = field.bytes();
+    if (field.is_bytes(block_field::data)) block.bytes = bytes.slice(field.bytes());
   }
   if (block.bytes.size() > block_bytes_max)
     return fail(ErrorCode::too_large, "a block has {} bytes, and {} is the most", block.bytes.size(), block_bytes_max);
@@ -77,19 +77,19 @@ Status read_sent_block(const Buffer& bytes, std::vector<SentBlock>& blocks) {
     block.prefix.hash.digest.resize(digest_bytes);
     blocks.push_back(std::move(block));
   }
-  return check_bitswap_form(in);
+  return check_bitswap_form(field);
 }
 
 Status read_presence(BytesView bytes, std::vector<BlockPresence>& presences) {
   BytesView cid_bytes;
   bool is_present = true;
-  ByteReader in(bytes);
-  while (const std::optional<ProtoField> field = read_field(in)) {
-    if (field->is_bytes(presence_field::cid)) cid_bytes = field->bytes;
-    if (field->is_number(presence_field::is_absent)) is_present = field->value == 0;
+  ProtoReader field(bytes);
+  while (field.next()) {
+    if (field.is_bytes(presence_field::cid)) cid_bytes = field.bytes();
+    if (field.is_varint(presence_field::is_absent)) is_present = field.value() == 0;
   }
   if (Result<Cid> cid = Cid::decode(cid_bytes)) presences.push_back({.cid = std::move(*cid), .is_present = is_present});
-  return check_bitswap_form(in);
+  return check_bitswap_form(field);
 }
 
 Bytes encode_wantlist(const BitswapMessage& message) {
@@ -119,10 +119,10 @@ void write_sent_block(BufferWriter& message, const SentBlock& block) {
   Bytes head;
   ByteWriter head_out(head);
   write_bytes_field(head_out, block_field::prefix, prefix);
-  write_tag(head_out, block_field::data, ProtoField::Type::bytes);
+  write_tag(head_out, block_field::data, WireType::sized);
   head_out.varint(block.bytes.size());
   ByteWriter out(message.tail());
-  write_tag(out, bitswap_field::block, ProtoField::Type::bytes);
+  write_tag(out, bitswap_field::block, WireType::sized);
   out.varint(head.size() + block.bytes.size());
   out.raw(head);
   message.add(block.bytes);
@@ -132,15 +132,15 @@ void write_sent_block(BufferWriter& message, const SentBlock& block) {
 
 Result<BitswapMessage> BitswapMessage::decode(const Buffer& bytes) {
   BitswapMessage message;
-  ByteReader in(bytes);
-  while (const std::optional<ProtoField> field = read_field(in)) {
-    if (field->is_bytes(bitswap_field::wantlist)) TRY_STATUS(read_wantlist(field->bytes, message));
-    if (field->is_bytes(bitswap_field::block) && message.blocks.size() < entries_max)
-      TRY_STATUS(read_sent_block(bytes.slice(field->bytes), message.blocks));
-    if (field->is_bytes(bitswap_field::presence) && message.presences.size() < entries_max)
-      TRY_STATUS(read_presence(field->bytes, message.presences));
+  ProtoReader field(bytes);
+  while (field.next()) {
+    if (field.is_bytes(bitswap_field::wantlist)) TRY_STATUS(read_wantlist(field.bytes(), message));
+    if (field.is_bytes(bitswap_field::block) && message.blocks.size() < entries_max)
+      TRY_STATUS(read_sent_block(bytes.slice(field.bytes()), message.blocks));
+    if (field.is_bytes(bitswap_field::presence) && message.presences.size() < entries_max)
+      TRY_STATUS(read_presence(field.bytes(), message.presences));
   }
-  TRY_STATUS(check_bitswap_form(in));
+  TRY_STATUS(check_bitswap_form(field));
   return message;
 }
 

@@ -1,6 +1,6 @@
 #include "services/content/peers/dht_message.h"
 
-#include "services/content/ipld/proto_wire.h"
+#include "engine/base/proto_fields.h"
 
 namespace asterism::content {
 
@@ -18,8 +18,8 @@ namespace dht_peer_field {
 constexpr uint64_t id = 1, address = 2;
 }
 
-Status check_dht_form(const ByteReader& in) {
-  if (in.failed()) return fail(ErrorCode::corrupt, "a message of the DHT is malformed");
+Status check_dht_form(const ProtoReader& field) {
+  if (field.failed()) return fail(ErrorCode::corrupt, "a message of the DHT is malformed");
   return {};
 }
 
@@ -27,22 +27,22 @@ Status read_dht_peer(BytesView bytes, std::vector<PeerAddress>& peers) {
   if (peers.size() == DhtMessage::peers_max) return {};
   BytesView id_bytes;
   std::vector<Multiaddr> addresses;
-  ByteReader in(bytes);
-  while (const std::optional<ProtoField> field = read_field(in)) {
-    if (field->is_bytes(dht_peer_field::id)) id_bytes = field->bytes;
-    if (!field->is_bytes(dht_peer_field::address) || addresses.size() == DhtMessage::addresses_max) continue;
-    if (Result<Multiaddr> address = Multiaddr::decode(field->bytes)) addresses.push_back(std::move(*address));
+  ProtoReader field(bytes);
+  while (field.next()) {
+    if (field.is_bytes(dht_peer_field::id)) id_bytes = field.bytes();
+    if (!field.is_bytes(dht_peer_field::address) || addresses.size() == DhtMessage::addresses_max) continue;
+    if (Result<Multiaddr> address = Multiaddr::decode(field.bytes())) addresses.push_back(std::move(*address));
   }
   if (Result<PeerId> id = PeerId::decode(id_bytes)) peers.push_back({.id = *id, .addresses = std::move(addresses)});
-  return check_dht_form(in);
+  return check_dht_form(field);
 }
 
 Result<Bytes> read_record_value(BytesView bytes) {
   BytesView value;
-  ByteReader in(bytes);
-  while (const std::optional<ProtoField> field = read_field(in))
-    if (field->is_bytes(dht_record_field::value)) value = field->bytes;
-  TRY_STATUS(check_dht_form(in));
+  ProtoReader field(bytes);
+  while (field.next())
+    if (field.is_bytes(dht_record_field::value)) value = field.bytes();
+  TRY_STATUS(check_dht_form(field));
   return Bytes(value);
 }
 
@@ -59,17 +59,17 @@ void write_dht_peer(ByteWriter& message, uint64_t field, const PeerAddress& peer
 Result<DhtMessage> DhtMessage::decode(BytesView bytes) {
   DhtMessage message;
   uint64_t type = 0;
-  ByteReader in(bytes);
-  while (const std::optional<ProtoField> field = read_field(in)) {
-    if (field->is_number(dht_field::type)) type = field->value;
-    if (field->is_bytes(dht_field::key)) message.key = field->bytes;
-    if (field->is_bytes(dht_field::closer)) TRY_STATUS(read_dht_peer(field->bytes, message.closer));
-    if (field->is_bytes(dht_field::provider)) TRY_STATUS(read_dht_peer(field->bytes, message.providers));
-    if (field->is_bytes(dht_field::record)) {
-      TRY(message.value, read_record_value(field->bytes));
+  ProtoReader field(bytes);
+  while (field.next()) {
+    if (field.is_varint(dht_field::type)) type = field.value();
+    if (field.is_bytes(dht_field::key)) message.key = field.bytes();
+    if (field.is_bytes(dht_field::closer)) TRY_STATUS(read_dht_peer(field.bytes(), message.closer));
+    if (field.is_bytes(dht_field::provider)) TRY_STATUS(read_dht_peer(field.bytes(), message.providers));
+    if (field.is_bytes(dht_field::record)) {
+      TRY(message.value, read_record_value(field.bytes()));
     }
   }
-  TRY_STATUS(check_dht_form(in));
+  TRY_STATUS(check_dht_form(field));
   if (type > std::to_underlying(Type::ping)) return fail(ErrorCode::unsupported, "the DHT has no request {}", type);
   if (message.key.size() > key_bytes_max)
     return fail(ErrorCode::too_large, "a key has {} bytes, and {} is the most", message.key.size(), key_bytes_max);

@@ -1,6 +1,6 @@
 #include "services/content/unixfs/unixfs_node.h"
 
-#include "services/content/ipld/proto_wire.h"
+#include "engine/base/proto_fields.h"
 #include "services/content/unixfs/hamt.h"
 
 namespace asterism::content {
@@ -26,7 +26,7 @@ void write_attributes(ByteWriter& out, const FileAttributes& attributes) {
   ByteWriter time_out(time);
   write_number_field(time_out, data_field::seconds, static_cast<uint64_t>(attributes.mtime->seconds));
   if (attributes.mtime->nanoseconds > 0) {
-    write_tag(time_out, data_field::nanoseconds, ProtoField::Type::fixed32);
+    write_tag(time_out, data_field::nanoseconds, WireType::fixed32);
     time_out.u32_le(attributes.mtime->nanoseconds);
   }
   write_bytes_field(out, data_field::mtime, time);
@@ -34,14 +34,14 @@ void write_attributes(ByteWriter& out, const FileAttributes& attributes) {
 
 /// A malformed time counts as none, as in Kubo, so that the file stays readable.
 std::optional<Mtime> decode_mtime(BytesView bytes) {
-  ByteReader in(bytes);
+  ProtoReader field(bytes);
   std::optional<int64_t> seconds;
   uint64_t nanoseconds = 0;
-  while (const std::optional<ProtoField> field = read_field(in)) {
-    if (field->is_number(data_field::seconds)) seconds = static_cast<int64_t>(field->value);
-    if (field->number == data_field::nanoseconds) nanoseconds = field->value;
+  while (field.next()) {
+    if (field.is_varint(data_field::seconds)) seconds = static_cast<int64_t>(field.value());
+    if (field.number() == data_field::nanoseconds) nanoseconds = field.value();
   }
-  if (in.failed() || !seconds || nanoseconds >= nanoseconds_per_second) return std::nullopt;
+  if (field.failed() || !seconds || nanoseconds >= nanoseconds_per_second) return std::nullopt;
   return Mtime{.seconds = *seconds, .nanoseconds = static_cast<uint32_t>(nanoseconds)};
 }
 
@@ -74,24 +74,24 @@ Bytes encode_unixfs_data(const UnixfsData& message) {
 }
 
 Result<UnixfsData> decode_unixfs_data(BytesView bytes) {
-  ByteReader in(bytes);
+  ProtoReader field(bytes);
   UnixfsData message;
   uint64_t type = UINT64_MAX;
-  while (const std::optional<ProtoField> field = read_field(in)) {
-    if (field->is_number(data_field::type)) type = field->value;
-    if (field->is_bytes(data_field::data)) message.data = field->bytes;
-    if (field->is_number(data_field::file_size)) message.file_size = field->value;
-    if (field->is_number(data_field::block_sizes)) message.block_sizes.push_back(field->value);
-    if (field->is_number(data_field::hash_type)) message.hash_type = field->value;
-    if (field->is_number(data_field::fanout)) message.fanout = field->value;
-    if (field->is_number(data_field::mode)) message.attributes.mode = field->value & permission_bits;
-    if (field->is_bytes(data_field::mtime)) message.attributes.mtime = decode_mtime(field->bytes);
-    if (!field->is_bytes(data_field::block_sizes)) continue;
-    ByteReader packed(field->bytes);
+  while (field.next()) {
+    if (field.is_varint(data_field::type)) type = field.value();
+    if (field.is_bytes(data_field::data)) message.data = field.bytes();
+    if (field.is_varint(data_field::file_size)) message.file_size = field.value();
+    if (field.is_varint(data_field::block_sizes)) message.block_sizes.push_back(field.value());
+    if (field.is_varint(data_field::hash_type)) message.hash_type = field.value();
+    if (field.is_varint(data_field::fanout)) message.fanout = field.value();
+    if (field.is_varint(data_field::mode)) message.attributes.mode = field.value() & permission_bits;
+    if (field.is_bytes(data_field::mtime)) message.attributes.mtime = decode_mtime(field.bytes());
+    if (!field.is_bytes(data_field::block_sizes)) continue;
+    ByteReader packed(field.bytes());
     while (!packed.at_end()) message.block_sizes.push_back(packed.varint());
-    if (packed.failed()) in.fail();
+    if (packed.failed()) return malformed_unixfs("a field is cut off");
   }
-  if (in.failed()) return malformed_unixfs("a field is cut off");
+  if (field.failed()) return malformed_unixfs("a field is cut off");
   if (type > static_cast<uint64_t>(UnixfsData::Type::shard)) return malformed_unixfs("the type is missing or unknown");
   message.type = static_cast<UnixfsData::Type>(type);
   return message;
@@ -103,12 +103,12 @@ LeafFrame leaf_frame(uint64_t size, const FileAttributes& attributes) {
   ByteWriter head_out(head), prefix_out(frame.prefix), suffix_out(frame.suffix);
   write_number_field(head_out, data_field::type, static_cast<uint64_t>(UnixfsData::Type::file));
   if (size > 0) {
-    write_tag(head_out, data_field::data, ProtoField::Type::bytes);
+    write_tag(head_out, data_field::data, WireType::sized);
     head_out.varint(size);
   }
   write_number_field(suffix_out, data_field::file_size, size);
   write_attributes(suffix_out, attributes);
-  write_tag(prefix_out, data_field::in_pb_node, ProtoField::Type::bytes);
+  write_tag(prefix_out, data_field::in_pb_node, WireType::sized);
   prefix_out.varint(head.size() + size + frame.suffix.size());
   prefix_out.raw(head);
   return frame;

@@ -1,5 +1,5 @@
-// The wire format is read here. libprotobuf's DynamicMessage would take the memory of all fields for an empty message,
-// and recurses over a schema's types without a bound.
+// Messages are read field by field. libprotobuf's DynamicMessage would take the memory of all fields for an empty
+// message, and recurses over a schema's types without a bound.
 #include "services/streams/records/protobuf_json.h"
 
 #include <google/protobuf/descriptor.h>
@@ -11,6 +11,7 @@
 #include "engine/base/ascii.h"
 #include "engine/base/civil_date.h"
 #include "engine/base/parse_as.h"
+#include "engine/base/proto_fields.h"
 #include "services/streams/records/logical_values.h"
 #include "services/streams/types/array.h"
 #include "services/streams/types/formats.h"
@@ -23,25 +24,25 @@ namespace {
 using PbField = google::protobuf::FieldDescriptor;
 using PbMessage = google::protobuf::Descriptor;
 
-enum class Wire : uint8_t { varint = 0, fixed64 = 1, sized = 2, fixed32 = 5 };
 /// Messages that stand for one value.
 enum class KnownMessage : uint8_t { none, timestamp, duration, date, decimal, wrapper };
 
 struct WireValue {
   uint64_t field = 0;
-  Wire wire = Wire::varint;
+  WireType wire = WireType::varint;
   uint64_t bits = 0;
   BytesView bytes{};
 };
 using WireValues = std::vector<WireValue>;
 
-Wire wire_of(const PbField& field) {
+WireType wire_of(const PbField& field) {
   const PbField::Type type = field.type();
   if (type == PbField::TYPE_DOUBLE || type == PbField::TYPE_FIXED64 || type == PbField::TYPE_SFIXED64)
-    return Wire::fixed64;
+    return WireType::fixed64;
   if (type == PbField::TYPE_FLOAT || type == PbField::TYPE_FIXED32 || type == PbField::TYPE_SFIXED32)
-    return Wire::fixed32;
-  return field.cpp_type() == PbField::CPPTYPE_STRING || field.message_type() != nullptr ? Wire::sized : Wire::varint;
+    return WireType::fixed32;
+  return field.cpp_type() == PbField::CPPTYPE_STRING || field.message_type() != nullptr ? WireType::sized
+                                                                                        : WireType::varint;
 }
 
 bool is_zigzag(const PbField& field) {
@@ -79,30 +80,16 @@ std::unexpected<SqlError> malformed_message() {
 
 int64_t without_zigzag(uint64_t bits) { return static_cast<int64_t>(bits >> 1) ^ -static_cast<int64_t>(bits & 1); }
 
-WireValue read_wire_value(uint64_t field, Wire wire, ByteReader& in) {
-  WireValue value{.field = field, .wire = wire};
-  if (wire == Wire::varint)
-    value.bits = in.varint();
-  else if (wire == Wire::sized)
-    value.bytes = in.sized();
-  else if (wire == Wire::fixed64)
-    value.bits = std::byteswap(in.u64_be());
-  else if (wire == Wire::fixed32)
-    value.bits = std::byteswap(in.u32_be());
-  else
-    in.fail();
-  return value;
-}
-
 /// Of a message, which each of the parts adds to.
 SqlResult<WireValues> values_in(std::span<const WireValue> parts) {
   WireValues values;
   for (const WireValue& part : parts) {
-    for (ByteReader in(part.bytes); !in.at_end();) {
-      const uint64_t tag = in.varint();
-      values.push_back(read_wire_value(tag >> 3, static_cast<Wire>(tag & 7), in));
-      if (in.failed() || tag >> 3 == 0) return malformed_message();
+    ProtoReader field(part.bytes);
+    while (field.next()) {
+      if (field.number() == 0) return malformed_message();
+      values.push_back({.field = field.number(), .wire = field.type(), .bits = field.value(), .bytes = field.bytes()});
     }
+    if (field.failed()) return malformed_message();
   }
   return values;
 }
@@ -144,16 +131,16 @@ class ProtobufPrinter {
           value.field <= INT32_MAX ? message.FindFieldByNumber(static_cast<int>(value.field)) : nullptr;
       if (field == nullptr) continue;
       const auto place = static_cast<size_t>(field->index());
-      const bool is_packed = field->is_packable() && value.wire == Wire::sized;
+      const bool is_packed = field->is_packable() && value.wire == WireType::sized;
       if (value.wire != wire_of(*field) && !is_packed) return malformed_message();
       if (const void* oneof = field->real_containing_oneof()) {
         const size_t before = std::exchange(chosen.try_emplace(oneof, place).first->second, place);
         if (before != place) fields[before].clear();
       }
       if (!is_packed) fields[place].push_back(value);
-      for (ByteReader in(value.bytes); is_packed && !in.at_end();) {
-        fields[place].push_back(read_wire_value(value.field, wire_of(*field), in));
-        if (in.failed()) return malformed_message();
+      for (ProtoReader packed(value.bytes); is_packed && !packed.at_end();) {
+        if (!packed.next_value(wire_of(*field))) return malformed_message();
+        fields[place].push_back({.field = value.field, .wire = packed.type(), .bits = packed.value()});
       }
     }
     return fields;
@@ -272,11 +259,11 @@ class ProtobufPrinter {
 
 void write_wire_value(const WireValue& value, Bytes& bytes) {
   ByteWriter out(bytes);
-  out.varint(value.field << 3 | std::to_underlying(value.wire));
-  if (value.wire == Wire::varint) out.varint(value.bits);
-  if (value.wire == Wire::sized) out.sized(value.bytes);
-  if (value.wire == Wire::fixed64) out.u64_be(std::byteswap(value.bits));
-  if (value.wire == Wire::fixed32) out.u32_be(std::byteswap(static_cast<uint32_t>(value.bits)));
+  write_tag(out, value.field, value.wire);
+  if (value.wire == WireType::varint) out.varint(value.bits);
+  if (value.wire == WireType::sized) out.sized(value.bytes);
+  if (value.wire == WireType::fixed64) out.u64_le(value.bits);
+  if (value.wire == WireType::fixed32) out.u32_le(static_cast<uint32_t>(value.bits));
 }
 
 std::unexpected<SqlError> unfit_for_field(const PbField& field, std::string_view json) {
@@ -315,7 +302,7 @@ SqlResult<Bytes> known_message_for(KnownMessage known, const std::string& text) 
     TRY(const Numeric number, Numeric::parse(text));
     const int scale = number.is_nan() ? 0 : number.scale();
     TRY(const Bytes digits, decimal_bytes_of(number, 0, scale, 0));
-    write_wire_value({.field = 1, .wire = Wire::sized, .bytes = digits}, bytes);
+    write_wire_value({.field = 1, .wire = WireType::sized, .bytes = digits}, bytes);
     add(3, scale);
   } else if (known == KnownMessage::date) {
     TRY(const int64_t days, logical_integer_of(LogicalType::date, text));
@@ -353,7 +340,7 @@ SqlStatus ProtobufFiller::write_one(const PbField& field, std::string_view json,
   const std::string text = json.starts_with('"') ? json_string_value(json) : std::string(json);
   WireValue value{.field = static_cast<uint64_t>(field.number()), .wire = wire_of(field)};
   Bytes bytes;
-  if (const PbMessage* message = field.message_type(); message == nullptr && value.wire != Wire::sized) {
+  if (const PbMessage* message = field.message_type(); message == nullptr && value.wire != WireType::sized) {
     TRY(value.bits, bits_for(field, text));
   } else if (message == nullptr) {
     TRY(Value parsed, parse_text(sql_type_of_field(field), text));
@@ -382,7 +369,7 @@ SqlStatus ProtobufFiller::write_field(const PbField& field, std::string_view jso
     Bytes entry;
     TRY_STATUS(write_one(*field.message_type()->map_key(), item->key, entry));
     TRY_STATUS(write_one(*field.message_type()->map_value(), item->value, entry));
-    write_wire_value({.field = static_cast<uint64_t>(field.number()), .wire = Wire::sized, .bytes = entry}, out);
+    write_wire_value({.field = static_cast<uint64_t>(field.number()), .wire = WireType::sized, .bytes = entry}, out);
   }
   return {};
 }
