@@ -59,22 +59,10 @@ struct Joining {
 };
 
 Result<Address> parse_member(const std::string& text) {
-  Address member{text, NodeConfig().http_port};
-  const bool brackets = text.starts_with('[');
-  const size_t end = brackets ? text.find(']') : std::min(text.find(':'), text.size());
-  const bool one_colon = std::ranges::count(text, ':') == 1;
-  if (brackets || one_colon) {
-    if (end == std::string::npos) return fail(ErrorCode::invalid_argument, "{} is no address", text);
-    member.host = text.substr(brackets ? 1 : 0, brackets ? end - 1 : end);
-    const std::string_view rest = std::string_view(text).substr(brackets ? end + 1 : end);
-    if (!rest.empty()) {
-      member.port = parse_as<uint16_t>(rest.substr(1)).value_or(0);
-      if (rest.front() != ':' || member.port == 0)
-        return fail(ErrorCode::invalid_argument, "{} is no address with a port", text);
-    }
-  }
-  TRY(member.host, address_of_host(member.host));
-  return member;
+  const std::optional<Address> member = Address::parse(text, NodeConfig().http_port);
+  if (!member) return fail(ErrorCode::invalid_argument, "{} is no address with a port", text);
+  TRY(std::string host, address_of_host(member->host));
+  return Address{std::move(host), member->port};
 }
 
 Result<JoinTokenText> read_token(const std::string& path) {

@@ -1,9 +1,24 @@
 #include "engine/ports/network.h"
 
+#include "engine/base/parse_as.h"
+
 namespace asterism {
 
 std::string Address::to_string() const {
   return host.find(':') == std::string::npos ? fmt::format("{}:{}", host, port) : fmt::format("[{}]:{}", host, port);
+}
+
+std::optional<Address> Address::parse(std::string_view text, uint16_t default_port) {
+  uint16_t port = default_port;
+  const size_t colon = text.rfind(':');
+  if (colon != text.npos && (text.find(':') == colon || text[colon - 1] == ']')) {
+    port = parse_as<uint16_t>(text.substr(colon + 1)).value_or(0);
+    if (port == 0) return std::nullopt;
+    text = text.substr(0, colon);
+  }
+  if (text.starts_with('[') && text.ends_with(']')) text = text.substr(1, text.size() - 2);
+  if (text.empty()) return std::nullopt;
+  return Address{std::string(text), port};
 }
 
 void Stream::fill(Bytes bytes, size_t filled, Callback<Bytes> done) {

@@ -4,6 +4,7 @@
 #include <compare>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -21,6 +22,9 @@ struct Address {
   auto operator<=>(const Address&) const = default;
   /// "127.0.0.1:9042", "[::1]:9042".
   std::string to_string() const;
+  /// Reads HOST, HOST:PORT or [HOST]:PORT; an IPv6 address without a port needs no brackets. Returns nothing if the
+  /// host is empty, or a given port is not 1 to 65535. The caller checks the host's characters.
+  static std::optional<Address> parse(std::string_view text, uint16_t default_port);
 };
 
 /// TCP's keepalive: after so long without a byte from the peer, the transport sends so many probes at this interval.

@@ -190,16 +190,7 @@ std::string format_place(const NodePlace& place) {
 
 /// "host" or "host:port", where a name may be the host. An IPv6 address with a port is in brackets.
 Result<Address> read_advertised(std::string_view setting, std::string_view text) {
-  Address address{std::string(text)};
-  const size_t colon = text.rfind(':');
-  const bool has_port = colon != std::string_view::npos && (text.find(':') == colon || text[colon - 1] == ']');
-  if (has_port) {
-    address.host = text.substr(0, colon);
-    address.port = parse_as<uint16_t>(text.substr(colon + 1)).value_or(0);
-    if (address.port == 0) address.host.clear();
-  }
-  if (address.host.starts_with('[') && address.host.ends_with(']'))
-    address.host = address.host.substr(1, address.host.size() - 2);
+  const Address address = Address::parse(text, 0).value_or(Address());
   const auto allowed = [](unsigned char c) { return std::isalnum(c) || c == '.' || c == '-' || c == '_' || c == ':'; };
   if (!address.host.empty() && address.host.size() <= 255 && std::ranges::all_of(address.host, allowed)) return address;
   return fail(ErrorCode::invalid_argument, "node.toml: {} '{}' must be an address or a name, with or without a port",

@@ -2,9 +2,9 @@
 
 #include <boost/url/ipv6_address.hpp>
 #include <boost/url/parse.hpp>
-#include <optional>
 
 #include "engine/base/parse_as.h"
+#include "front/http/http_message.h"
 
 namespace asterism {
 
@@ -29,6 +29,17 @@ Result<Url> parse_url(std::string_view text) {
     url.target += target;
   }
   return url;
+}
+
+UrlLogin take_url_login(std::string_view& text) {
+  const size_t at = text.rfind('@');
+  if (at == text.npos) return {};
+  const std::string_view login = text.substr(0, at);
+  text.remove_prefix(at + 1);
+  const auto unescaped = [](std::string_view part) { return percent_decode(part, false).value_or(std::string(part)); };
+  const size_t colon = login.find(':');
+  if (colon == login.npos) return {.user = unescaped(login)};
+  return {.user = unescaped(login.substr(0, colon)), .password = unescaped(login.substr(colon + 1))};
 }
 
 static std::optional<boost::urls::ipv6_address> as_ipv6(std::string_view text) {

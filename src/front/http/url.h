@@ -1,6 +1,7 @@
 // Addresses of servers on the web, as people write them (RFC 3986).
 #pragma once
 
+#include <optional>
 #include <string>
 
 #include "engine/ports/network.h"
@@ -18,6 +19,15 @@ struct Url {
 
 /// Of http and https. Errors: invalid_argument, in words that do not repeat the text, which may hold a key.
 Result<Url> parse_url(std::string_view text);
+
+struct UrlLogin {
+  std::string user{};
+  std::optional<std::string> password{};  // absent if the login has no colon
+};
+
+/// Removes "USER[:PASSWORD]@" from what follows a URL's "//". The login ends at the last @, so a password may have @
+/// and / without escapes. A user or password with a malformed escape stands for itself.
+UrlLogin take_url_login(std::string_view& text);
 
 /// 4 or 16 of a literal IP address; none if the text is no such address.
 std::string ip_address_bytes(std::string_view text);

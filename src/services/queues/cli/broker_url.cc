@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "front/http/http_message.h"
 #include "front/http/url.h"
 
 namespace asterism::queues::moving {
@@ -24,9 +23,6 @@ constexpr BrokerScheme broker_schemes[] = {
     {.prefix = "artemis://", .kind = BrokerKind::artemis, .port = 61616},
     {.prefix = "artemis+ssl://", .kind = BrokerKind::artemis, .port = 61616, .tls = true}};
 
-/// A text with a malformed escape stands for itself.
-std::string unescaped_login(std::string_view text) { return percent_decode(text, false).value_or(std::string(text)); }
-
 }  // namespace
 
 Result<BrokerUrl> BrokerUrl::parse(std::string_view text) {
@@ -37,23 +33,18 @@ Result<BrokerUrl> BrokerUrl::parse(std::string_view text) {
                 "a broker's URL begins with amqp:// for RabbitMQ, activemq:// or artemis://; with TLS, amqps://, "
                 "activemq+ssl:// or artemis+ssl://");
   text.remove_prefix(scheme->prefix.size());
-  BrokerUrl url{.kind = scheme->kind, .tls = scheme->tls};
-  if (const size_t at = text.rfind('@'); at != text.npos) {
-    const std::string_view login = text.substr(0, at);
-    const size_t colon = login.find(':');
-    url.user = unescaped_login(login.substr(0, colon));
-    if (colon != login.npos) url.password = unescaped_login(login.substr(colon + 1));
-    text.remove_prefix(at + 1);
-  }
+  const UrlLogin login = take_url_login(text);
   if (text.ends_with('/')) text.remove_suffix(1);
   if (text.find_first_of("/?#") != text.npos)
     return fail(ErrorCode::invalid_argument, "the URL ends with its port: choose a virtual host with --vhost");
-  const Result<Url> server = parse_url(fmt::format("http://{}", text));
-  if (!server)
+  const std::optional<Address> address = Address::parse(text, scheme->port);
+  if (!address)
     return fail(ErrorCode::invalid_argument, "a URL looks like {}user:password@host:{}", scheme->prefix, scheme->port);
-  url.address = server->address;
-  if (!text.contains(':') || text.ends_with(']')) url.address.port = scheme->port;
-  return url;
+  return BrokerUrl{.kind = scheme->kind,
+                   .tls = scheme->tls,
+                   .address = *address,
+                   .user = login.user,
+                   .password = login.password.value_or("")};
 }
 
 }  // namespace asterism::queues::moving

@@ -51,28 +51,11 @@ void add_access_options(CLI::App& command, CqlAccessOptions& options) {
 }
 
 Result<Address> parse_cql_address(const std::string& text) {
-  const auto wrong = [&] {
+  Address address = Address::parse(text, default_port).value_or(Address());
+  if (address.host == "localhost") address.host = "127.0.0.1";
+  if (address.host.empty() || address.host.find_first_not_of("0123456789abcdefABCDEF.:%") != std::string::npos)
     return fail(ErrorCode::invalid_argument, "'{}' is no address: write 127.0.0.1, 127.0.0.1:9042 or [::1]:9042",
                 printable(text));
-  };
-  std::string host = text, port;
-  if (host.starts_with('[')) {
-    const size_t end = host.find(']');
-    if (end == std::string::npos) return wrong();
-    port = host.substr(end + 1);
-    host = host.substr(1, end - 1);
-    if (!port.empty() && port[0] != ':') return wrong();
-  } else if (std::ranges::count(host, ':') == 1) {
-    port = host.substr(host.find(':'));
-    host.resize(host.find(':'));
-  }
-  if (host == "localhost") host = "127.0.0.1";
-  Address address{host, default_port};
-  if (!port.empty()) {
-    address.port = parse_as<uint16_t>(port.substr(1)).value_or(0);
-    if (address.port == 0) return wrong();
-  }
-  if (host.empty() || host.find_first_not_of("0123456789abcdefABCDEF.:%") != std::string::npos) return wrong();
   return address;
 }
 

@@ -15,21 +15,13 @@ constexpr int pretended_version = 270'000;  // of Bitcoin Core, as in peers_agen
 
 /// "127.0.0.1", "127.0.0.1:18444", "[::1]:18444".
 Outcome<Address> parse_address(std::string_view text) {
-  Address address{.host = std::string(text), .port = standard_port};
-  const size_t colon = text.rfind(':');
-  if (colon != text.npos && (text.find(':') == colon || text[colon - 1] == ']')) {
-    address.host = text.substr(0, colon);
-    address.port = parse_as<uint16_t>(text.substr(colon + 1)).value_or(0);
-    if (address.port == 0) return refuse(Code::parameter, "'{}' has no port", text);
-  }
-  if (address.host.starts_with('[') && address.host.ends_with(']')) {
-    address.host = address.host.substr(1, address.host.size() - 2);
-  }
-  if (address.host == "localhost") address.host = "127.0.0.1";
-  if (address.host.empty() || address.host.find_first_not_of("0123456789abcdefABCDEF.:") != std::string::npos) {
+  std::optional<Address> address = Address::parse(text, standard_port);
+  if (!address) return refuse(Code::parameter, "'{}' has no host or no port", ledgers::shown(text));
+  if (address->host == "localhost") address->host = "127.0.0.1";
+  if (address->host.find_first_not_of("0123456789abcdefABCDEF.:") != std::string::npos) {
     return refuse(Code::parameter, "'{}' is no IP address: names are not looked up", ledgers::shown(text));
   }
-  return address;
+  return *address;
 }
 
 size_t count_inbound(const Peers& peers) {
