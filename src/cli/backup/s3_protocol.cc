@@ -2,12 +2,12 @@
 
 #include <fmt/ranges.h>
 
-#include <algorithm>
 #include <ranges>
 
 #include "engine/base/digest.h"
 #include "engine/base/utf8.h"
 #include "front/http/aws_signature.h"
+#include "front/http/xml.h"
 
 namespace asterism {
 namespace {
@@ -21,36 +21,7 @@ std::string s3_query(const S3Request& request) {
   return fmt::to_string(fmt::join(pairs, "&"));
 }
 
-std::string unescape_xml(BytesView text) {
-  static constexpr std::pair<std::string_view, char> entities[] = {
-      {"&amp;", '&'}, {"&lt;", '<'}, {"&gt;", '>'}, {"&quot;", '"'}, {"&#34;", '"'}, {"&apos;", '\''}, {"&#39;", '\''}};
-  std::string plain;
-  while (!text.empty()) {
-    const auto entity = std::ranges::find_if(entities, [&](const auto& each) { return text.starts_with(each.first); });
-    const bool is_escaped = entity != std::end(entities);
-    plain += is_escaped ? entity->second : text.front();
-    text.remove_prefix(is_escaped ? entity->first.size() : 1);
-  }
-  return plain;
-}
-
-/// The texts of all elements of that name. Those that S3 sends have no attributes and no children.
-std::vector<std::string> xml_texts(BytesView xml, std::string_view name) {
-  const std::string tag = fmt::format("<{}>", name);
-  std::vector<std::string> texts;
-  for (size_t at = xml.find(tag); at != BytesView::npos; at = xml.find(tag)) {
-    xml.remove_prefix(at + tag.size());
-    texts.push_back(unescape_xml(xml.substr(0, xml.find('<'))));
-  }
-  return texts;
-}
-
-std::string first_xml_text(BytesView xml, std::string_view name) {
-  const std::vector<std::string> texts = xml_texts(xml, name);
-  return texts.empty() ? "" : texts.front();
-}
-
-ErrorCode s3_error_code(int status, const std::string& code) {
+ErrorCode s3_error_code(int status, std::string_view code) {
   if (status == 404) return ErrorCode::not_found;
   if (status == 412) return ErrorCode::already_exists;
   if (status == 401 || status == 403) return ErrorCode::unauthorized;
@@ -110,21 +81,24 @@ HttpCall sign_s3_request(S3Request request, const Url& server, const S3Access& a
 
 Result<S3Page> S3Page::parse(BytesView xml) {
   // A listing that is taken for whole and is not would have the chunks of the missing manifests deleted.
-  const std::string is_truncated = first_xml_text(xml, "IsTruncated");
-  if (!xml.contains("</ListBucketResult>") || (is_truncated != "true" && is_truncated != "false"))
+  const XmlElement listing = XmlElement::parse(xml, "ListBucketResult").value_or(XmlElement());
+  const std::string_view is_truncated = listing.text_of("IsTruncated");
+  if (is_truncated != "true" && is_truncated != "false")
     return fail(ErrorCode::corrupt, "the server's answer is no listing of S3");
-  S3Page page{.keys = xml_texts(xml, "Key")};
+  S3Page page;
+  for (const XmlElement& object : listing.all("Contents")) page.keys.emplace_back(object.text_of("Key"));
   if (is_truncated == "false") return page;
-  page.next = first_xml_text(xml, "NextContinuationToken");
+  page.next = listing.text_of("NextContinuationToken");
   if (page.next.empty()) return fail(ErrorCode::corrupt, "the server's listing does not say where it goes on");
   return page;
 }
 
 Error s3_refusal(const HttpResponse& response) {
   // Other elements may repeat the request with its session token.
-  const std::string code = first_xml_text(response.body, "Code");
-  const std::string message = first_xml_text(response.body, "Message");
-  const std::string said = code.empty() ? std::string(http_reason(response.status)) : code + ": " + message;
+  const XmlElement error = XmlElement::parse(response.body, "Error").value_or(XmlElement());
+  const std::string_view code = error.text_of("Code");
+  const std::string said =
+      code.empty() ? std::string(http_reason(response.status)) : fmt::format("{}: {}", code, error.text_of("Message"));
   return {s3_error_code(response.status, code),
           fmt::format("the server answered {} {}", response.status, cut_utf8(said, s3_message_bytes_max))};
 }

@@ -224,7 +224,7 @@ Task<Checked<XmlElement>> receive_document(Call& call, std::string_view root) {
   LargeRequests::Claim claim(call.context.large_requests);
   CO_TRY(const Bytes text, co_await receive_claimed(call, document_bytes_max, claim));
   Checked<XmlElement> document;
-  co_await in_slices_if(text.size() >= large_document_bytes, [&] { document = XmlElement::parse(text, root); });
+  co_await in_slices_if(text.size() >= large_document_bytes, [&] { document = parse_document(text, root); });
   co_return document;
 }
 

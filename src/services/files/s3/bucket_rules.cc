@@ -94,7 +94,7 @@ Checked<CorsRules> CorsRules::parse(BytesView document) {
   constexpr size_t pattern_bytes_max = 255;
   constexpr std::string_view methods[] = {"GET", "HEAD", "PUT", "POST", "DELETE"};
   CorsRules cors;
-  TRY(cors.rules_, XmlElement::parse(document, root));
+  TRY(cors.rules_, parse_document(document, root));
   if (cors.rules_.find("CORSRule") == nullptr) return malformed_xml("CORSRule is missing");
   for (const XmlElement& rule : cors.rules_.all("CORSRule")) {
     if (rule.find("AllowedMethod") == nullptr || rule.find("AllowedOrigin") == nullptr)
@@ -133,7 +133,7 @@ std::optional<HttpHeaders> CorsRules::allow(std::string_view origin, std::string
 }
 
 Checked<std::vector<LifecycleRule>> LifecycleRule::parse(BytesView document) {
-  TRY(const XmlElement configuration, XmlElement::parse(document, root));
+  TRY(const XmlElement configuration, parse_document(document, root));
   if (configuration.find("Rule") == nullptr) return malformed_xml("Rule is missing");
   std::vector<LifecycleRule> rules;
   for (const XmlElement& element : configuration.all("Rule")) {
@@ -149,7 +149,7 @@ Checked<std::vector<LifecycleRule>> LifecycleRule::parse(BytesView document) {
 Done LifecycleRule::check(BytesView document) {
   constexpr size_t id_bytes_max = 255;
   TRY_STATUS(parse(document));
-  TRY(const XmlElement configuration, XmlElement::parse(document, root));
+  TRY(const XmlElement configuration, parse_document(document, root));
   std::set<std::string_view> ids;
   for (const XmlElement& element : configuration.all("Rule")) {
     const std::string_view id = element.text_of("ID");

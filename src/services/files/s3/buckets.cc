@@ -80,7 +80,7 @@ Task<Response> delete_bucket(Call& call) {
 
 /// Each `prepare` checks a document, and gives what is to be stored.
 Checked<Bytes> without_spaces(BytesView text, std::string_view root) {
-  TRY(const XmlElement document, XmlElement::parse(text, root));
+  TRY(const XmlElement document, parse_document(text, root));
   XmlWriter xml(root);
   for (const XmlElement& child : document.children) xml.copy(child);
   return xml.finish();
@@ -129,7 +129,7 @@ Task<Checked<Bytes>> prepare_notifications(BytesView text, Call& call) {
 
 Task<Checked<Bytes>> prepare_encryption(BytesView text, Call& call) {
   constexpr std::string_view root = "ServerSideEncryptionConfiguration";
-  CO_TRY(const XmlElement document, XmlElement::parse(text, root));
+  CO_TRY(const XmlElement document, parse_document(text, root));
   const XmlElement* rule = document.children.size() == 1 ? document.find("Rule") : nullptr;
   const XmlElement* wanted = rule != nullptr ? rule->find("ApplyServerSideEncryptionByDefault") : nullptr;
   if (wanted == nullptr) co_return malformed_xml("it has one Rule with ApplyServerSideEncryptionByDefault");
@@ -167,7 +167,7 @@ Task<Checked<Bytes>> prepare_ownership(BytesView text, Call& call) {
 }
 
 Task<Checked<Bytes>> prepare_tags(BytesView text, Call&) {
-  CO_TRY(const XmlElement document, XmlElement::parse(text, "Tagging"));
+  CO_TRY(const XmlElement document, parse_document(text, "Tagging"));
   CO_TRY(const Pairs tags, parse_tags(document, bucket_tags_max));
   co_return tags_document(tags);
 }
@@ -464,7 +464,7 @@ Task<Response> create_bucket(Call& call) {
   CO_TRY(const std::optional<Ownership> ownership, co_await wanted_ownership(call, is_public));
   CO_TRY(const Bytes text, co_await receive_text(call, configuration_bytes_max));
   CO_TRY(const XmlElement wanted,
-         text.empty() ? Checked<XmlElement>() : XmlElement::parse(text, "CreateBucketConfiguration"));
+         text.empty() ? Checked<XmlElement>() : parse_document(text, "CreateBucketConfiguration"));
   std::string region(trim(wanted.text_of("LocationConstraint")));
   if (region.size() > region_bytes_max) co_return fault(400, "InvalidLocationConstraint", "The region is too long.");
   if (region == usual_region) region.clear();

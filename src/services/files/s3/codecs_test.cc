@@ -95,13 +95,13 @@ TEST(S3Forms, TheFileIsTheSameHoweverTheBodyIsCut) {
 
 TEST(S3Xml, TextComesBackAndHostileDocumentsAreRefused) {
   const std::string text = "a<&>\"\r\n ü";
-  EXPECT_EQ(XmlElement::parse(XmlWriter("R").text("K", text).finish(), "R")->text_of("K"), text);
-  EXPECT_EQ(XmlElement::parse("<s:R><!-- x --><K a='b'>&#252;<![CDATA[<]]></K><E/></s:R>", "R")->text_of("K"), "ü<");
+  EXPECT_EQ(parse_document(XmlWriter("R").text("K", text).finish(), "R")->text_of("K"), text);
+  EXPECT_EQ(parse_document("<s:R><!-- x --><K a='b'>&#252;<![CDATA[<]]></K><E/></s:R>", "R")->text_of("K"), "ü<");
   std::string deep;
   for (int i = 0; i < 100'000; ++i) deep += "<R>";
   for (const std::string& document :
        std::vector<std::string>{deep, "<!DOCTYPE R><R/>", "<R>&x;</R>", "<R></S>", "<S/>", "<R>", ""})
-    EXPECT_EQ(XmlElement::parse(document, "R").error().code, "MalformedXML");
+    EXPECT_EQ(parse_document(document, "R").error().code, "MalformedXML");
 }
 
 TEST(S3Digests, PartsAreKeptAsFarAsTheyFit) {

@@ -27,7 +27,7 @@ TEST(S3Tags, ComeBackFromTheirDocument) {
   const Checked<Pairs> tags = parse_tags("z=%3Cb%3E+%26&&a");
   ASSERT_TRUE(tags);
   EXPECT_EQ(*tags, (Pairs{{"a", ""}, {"z", "<b> &"}}));
-  const Checked<XmlElement> document = XmlElement::parse(tags_document(*tags), "Tagging");
+  const Checked<XmlElement> document = parse_document(tags_document(*tags), "Tagging");
   ASSERT_TRUE(document);
   EXPECT_EQ(parse_tags(*document, object_tags_max).value_or(Pairs()), *tags);
 }

@@ -56,7 +56,7 @@ Checked<NotificationRule> read_notification_rule(const XmlElement& element) {
 }  // namespace
 
 Checked<std::vector<NotificationRule>> NotificationRule::parse(BytesView document) {
-  TRY(const XmlElement configuration, XmlElement::parse(document, root));
+  TRY(const XmlElement configuration, parse_document(document, root));
   if (configuration.children.size() > rules_max)
     return invalid_argument(fmt::format("A bucket has at most {} rules of notification.", rules_max));
   std::vector<NotificationRule> rules;

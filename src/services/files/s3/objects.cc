@@ -219,7 +219,7 @@ class FormBody {
 Checked<HttpHeaders> headers_of_form(FormFields fields) {
   fields["x-amz-acl"] = fields["acl"];
   if (const std::string& tagging = fields["tagging"]; !tagging.empty()) {
-    TRY(const XmlElement document, XmlElement::parse(tagging, "Tagging"));
+    TRY(const XmlElement document, parse_document(tagging, "Tagging"));
     TRY(const Pairs tags, parse_tags(document, object_tags_max));
     fields["x-amz-tagging"] = tags_header(tags);
   }

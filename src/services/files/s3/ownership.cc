@@ -17,7 +17,7 @@ Checked<Ownership> Ownership::named(std::string_view name) {
 }
 
 Checked<Ownership> Ownership::parse(BytesView document) {
-  TRY(const XmlElement controls, XmlElement::parse(document, ownership_root));
+  TRY(const XmlElement controls, parse_document(document, ownership_root));
   const XmlElement* rule = controls.children.size() == 1 ? controls.find("Rule") : nullptr;
   if (Checked<Ownership> found = named(rule != nullptr ? trim(rule->text_of("ObjectOwnership")) : "")) return found;
   return malformed_xml("it has one Rule with BucketOwnerEnforced, BucketOwnerPreferred or ObjectWriter");

@@ -19,7 +19,7 @@ constexpr std::pair<std::string_view, bool PublicBlock::*> public_block_flags[] 
 }  // namespace
 
 Checked<PublicBlock> PublicBlock::parse(BytesView document) {
-  TRY(const XmlElement configuration, XmlElement::parse(document, public_block_root));
+  TRY(const XmlElement configuration, parse_document(document, public_block_root));
   PublicBlock block;
   for (const XmlElement& element : configuration.children) {
     const auto flag =

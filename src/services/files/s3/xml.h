@@ -1,33 +1,16 @@
 // The XML of S3's requests and responses: elements and text. Pure.
 #pragma once
 
-#include <ranges>
 #include <vector>
 
 #include "engine/base/bytes.h"
+#include "front/http/xml.h"
 #include "services/files/s3/fault.h"
 
 namespace asterism::s3 {
 
-struct XmlElement {
-  static constexpr size_t depth_max = 8, elements_max = 100'000;
-
-  std::string name{};  // without its prefix
-  std::string text{};
-  std::vector<XmlElement> children{};
-
-  /// Attributes, comments and processing instructions are skipped; a DOCTYPE is an error. Counts its work.
-  static Checked<XmlElement> parse(BytesView document, std::string_view root);
-
-  /// The first child of that name, or null.
-  const XmlElement* find(std::string_view child) const;
-  /// Empty if there is no such child.
-  std::string_view text_of(std::string_view child) const;
-  /// `child` must outlive the range.
-  auto all(std::string_view child) const {
-    return children | std::views::filter([child](const XmlElement& each) { return each.name == child; });
-  }
-};
+/// XmlElement::parse with S3's error, MalformedXML.
+Checked<XmlElement> parse_document(BytesView document, std::string_view root);
 
 /// Bytes that are no UTF-8 are replaced.
 std::string escape_xml(std::string_view text);

@@ -184,7 +184,7 @@ class ObjectLoad final : public Workload {
 
   Task<Result<HttpResponse>> upload_in_parts(size_t client, std::string target, Bytes body) {
     CO_TRY(const HttpResponse begun, co_await call(client, HttpMethod::post, target + "?uploads"));
-    const auto document = s3::XmlElement::parse(begun.body, "InitiateMultipartUploadResult");
+    const auto document = s3::parse_document(begun.body, "InitiateMultipartUploadResult");
     if (!document) co_return begun;
     target += fmt::format("?uploadId={}", document->text_of("UploadId"));
     s3::XmlWriter parts("CompleteMultipartUpload");
