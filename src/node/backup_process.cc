@@ -1,5 +1,6 @@
 #include "node/backup_process.h"
 
+#include "engine/base/ascii.h"
 #include "engine/base/utf8.h"
 #include "engine/runtime/programs.h"
 #include "engine/runtime/task_group.h"
@@ -37,8 +38,7 @@ std::string joined_complaints(BytesView errors) {
   constexpr std::string_view program_name = "asterism: ";
   std::string words;
   while (!errors.empty()) {
-    BytesView line = errors.substr(0, errors.find('\n'));
-    errors.remove_prefix(std::min(line.size() + 1, errors.size()));
+    BytesView line = take_until(errors, '\n');
     if (line.starts_with(program_name)) line.remove_prefix(program_name.size());
     if (!words.empty()) words += "; ";
     words += line;

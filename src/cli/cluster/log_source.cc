@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "engine/base/ascii.h"
 #include "engine/base/calendar.h"
 #include "engine/base/utf8.h"
 
@@ -22,14 +23,6 @@ std::string shown(std::string_view text) {
   std::erase_if(out, [](char c) { return static_cast<unsigned char>(c) < 0x20 || c == 0x7f; });
   if (!is_utf8(out)) std::ranges::replace_if(out, [](char c) { return static_cast<unsigned char>(c) >= 0x80; }, '?');
   return out;
-}
-
-/// The text up to the next space, which is taken too.
-std::string_view take_word(std::string_view& text) {
-  const size_t space = std::min(text.find(' '), text.size());
-  const std::string_view word = text.substr(0, space);
-  text.remove_prefix(std::min(space + 1, text.size()));
-  return word;
 }
 
 /// "2026-01-31T12:00:00.123456Z" to microseconds since 1970.
@@ -57,14 +50,14 @@ std::optional<TailedFile> open_end(const std::string& path, uint64_t& last_bytes
 
 std::optional<LogEntry> parse_log_line(std::string_view line) {
   LogEntry entry;
-  const std::string_view time = take_word(line), level = take_word(line);
+  const std::string_view time = take_until(line, ' '), level = take_until(line, ' ');
   const auto at = parse_time_us(time);
   const auto known = level_named(level);
   if (!at || !known) return std::nullopt;
   entry.at_us = *at;
   entry.time = time;
   entry.level = *known;
-  entry.component = shown(take_word(line));
+  entry.component = shown(take_until(line, ' '));
   entry.message = shown(line);
   return entry;
 }

@@ -47,6 +47,20 @@ constexpr std::string_view trim(std::string_view text, std::string_view unwanted
   return text.substr(0, text.find_last_not_of(unwanted) + 1);
 }
 
+/// Removes the text up to and including the first `separator`, and returns what preceded the separator. Without a
+/// separator it takes all of the text.
+constexpr std::string_view take_until(std::string_view& text, char separator) {
+  const std::string_view taken = text.substr(0, text.find(separator));
+  text.remove_prefix(std::min(taken.size() + 1, text.size()));
+  return taken;
+}
+
+constexpr std::string_view take_until(std::string_view& text, std::string_view separator) {
+  const std::string_view taken = text.substr(0, text.find(separator));
+  text.remove_prefix(std::min(taken.size() + separator.size(), text.size()));
+  return taken;
+}
+
 /// Splits the text at each of the `separators`, trims the items, and leaves out the empty ones.
 inline std::vector<std::string_view> list_items(std::string_view text, std::string_view separators = ",",
                                                 std::string_view unwanted = ascii_blanks) {

@@ -48,6 +48,14 @@ size_t store_varint(char* to, uint64_t value);
 /// The least key that is greater than all keys with the prefix. Empty if there is none: the prefix has only bytes ff.
 Bytes after_prefix(BytesView prefix);
 
+/// Zigzag encoding maps 0, -1, 1, -2 to 0, 1, 2, 3, so that small negative numbers have short varints.
+constexpr uint64_t to_zigzag(int64_t value) {
+  return static_cast<uint64_t>(value) << 1 ^ static_cast<uint64_t>(value >> 63);
+}
+constexpr int64_t from_zigzag(uint64_t bits) {
+  return static_cast<int64_t>(bits >> 1) ^ -static_cast<int64_t>(bits & 1);
+}
+
 /// Appends to a buffer that the caller owns and that must outlive the writer.
 class ByteWriter {
  public:

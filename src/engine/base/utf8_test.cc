@@ -44,5 +44,19 @@ TEST(Utf8, CutsBetweenCharacters) {
   EXPECT_EQ(cut_utf8(std::string(9, '\x80'), 5).size(), 2);
 }
 
+TEST(Utf8, CodePointsAreWrittenCountedAndRead) {
+  Bytes text;
+  for (const uint32_t code_point : {0x61U, 0xe4U, 0x20acU, from_surrogates(0xd83c, 0xdf1f)})
+    append_code_point(text, code_point);
+  EXPECT_EQ(text, "aä€🌟");
+  EXPECT_EQ(count_characters(text), 4);
+  EXPECT_EQ(first_characters(text, 2), from_latin1("a\xe4"));
+  append_code_point(text, 0xd83c);
+  BytesView rest = text;
+  for (const int32_t expected : {0x61, 0xe4, 0x20ac, 0x1f31f, -1, -1, -1})
+    EXPECT_EQ(take_code_point(rest).value, expected);
+  EXPECT_EQ(rest, "");
+}
+
 }  // namespace utf8_test
 }  // namespace asterism

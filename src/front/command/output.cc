@@ -1,5 +1,7 @@
 #include "front/command/output.h"
 
+#include <boost/json/serialize.hpp>
+
 #include <algorithm>
 #include <array>
 
@@ -7,25 +9,14 @@
 
 namespace asterism {
 
-static std::string quoted(std::string_view text) {
-  std::string out = "\"";
-  for (char c : text) {
-    if (c == '"' || c == '\\')
-      (out += '\\') += c;
-    else if (static_cast<unsigned char>(c) < 0x20)
-      out += fmt::format("\\u{:04x}", static_cast<unsigned>(c));
-    else
-      out += c;
-  }
-  return out + "\"";
-}
-
 void JsonLine::key(std::string_view name) {
   if (body_.size() > 1) body_ += ',';
-  body_ += quoted(name) + ":";
+  body_ += boost::json::serialize(boost::json::string_view(name)) + ":";
 }
 
-JsonLine& JsonLine::text(std::string_view name, std::string_view value) { return raw(name, quoted(value)); }
+JsonLine& JsonLine::text(std::string_view name, std::string_view value) {
+  return raw(name, boost::json::serialize(boost::json::string_view(value)));
+}
 JsonLine& JsonLine::number(std::string_view name, int64_t value) { return raw(name, std::to_string(value)); }
 JsonLine& JsonLine::boolean(std::string_view name, bool value) { return raw(name, value ? "true" : "false"); }
 JsonLine& JsonLine::raw(std::string_view name, std::string_view value) {

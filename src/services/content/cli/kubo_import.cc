@@ -1,5 +1,6 @@
 #include "services/content/cli/kubo_import.h"
 
+#include "engine/base/ascii.h"
 #include "engine/base/base64.h"
 #include "engine/runtime/real/files.h"
 #include "front/command/ask_nodes.h"
@@ -93,8 +94,7 @@ class KuboImport {
   Task<Status> copy_pins(std::string type) {
     CO_TRY(const Bytes lines, co_await ask_kubo("pin/ls?stream=true&names=true&type=" + type));
     for (BytesView rest = lines; !rest.empty();) {
-      const BytesView line = rest.substr(0, rest.find('\n'));
-      rest.remove_prefix(std::min(line.size() + 1, rest.size()));
+      const BytesView line = take_until(rest, '\n');
       const json::object pin = object_of(line);
       const std::string cid = text_member(pin, "Cid");
       // Lines of progress show that a long fetch goes on.

@@ -11,13 +11,6 @@ namespace {
 constexpr std::string_view line_end = "\r\n", headers_end = "\r\n\r\n";
 constexpr size_t boundary_bytes_max = 200;  // RFC 2046 allows 70
 
-/// Takes what precedes the separator, and drops the separator.
-std::string_view take_until(std::string_view& text, std::string_view separator) {
-  const std::string_view taken = text.substr(0, text.find(separator));
-  text.remove_prefix(std::min(taken.size() + separator.size(), text.size()));
-  return taken;
-}
-
 std::string media_type_of(std::string_view value) { return folded(trim(take_until(value, ";"))); }
 
 /// Takes a token or a quoted string, and the semicolon behind it.

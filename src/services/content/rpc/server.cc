@@ -1,5 +1,6 @@
 #include "services/content/rpc/server.h"
 
+#include "engine/base/ascii.h"
 #include "engine/base/base64.h"
 #include "engine/runtime/timeout.h"
 #include "front/access/request_limits.h"
@@ -45,8 +46,7 @@ Task<Status> read_argument_lines(Upload& upload, std::vector<std::string>& argum
   if (!part) co_return Status();
   CO_TRY(const Bytes text, co_await upload.read_all(argument_lines_bytes_max, "the list of arguments"));
   for (BytesView rest = text; !rest.empty() && arguments.size() <= Command::many;) {
-    BytesView line = rest.substr(0, rest.find('\n'));
-    rest.remove_prefix(std::min(line.size() + 1, rest.size()));
+    BytesView line = take_until(rest, '\n');
     if (line.ends_with('\r')) line.remove_suffix(1);
     if (!line.empty()) arguments.emplace_back(line);
   }

@@ -1,13 +1,14 @@
 #include "services/content/unixfs/content_path.h"
 
+#include "engine/base/ascii.h"
+
 namespace asterism::content {
 
 Result<std::vector<std::string>> split_path(std::string_view path) {
   if (path.size() > path_bytes_max) return fail(ErrorCode::too_large, "a path has at most {} bytes", path_bytes_max);
   std::vector<std::string> segments;
   while (!path.empty()) {
-    const std::string_view segment = path.substr(0, path.find('/'));
-    path.remove_prefix(std::min(path.size(), segment.size() + 1));
+    const std::string_view segment = take_until(path, '/');
     if (segment == ".." && !segments.empty()) segments.pop_back();
     if (!segment.empty() && segment != "." && segment != "..") segments.emplace_back(segment);
   }

@@ -96,8 +96,7 @@ Result<std::vector<RedirectRule>> parse_redirects(std::string_view text) {
   if (text.starts_with(byte_order_mark)) text.remove_prefix(byte_order_mark.size());
   std::vector<RedirectRule> rules;
   for (size_t number = 1; !text.empty(); ++number) {
-    const std::string_view line = text.substr(0, text.find('\n'));
-    text.remove_prefix(std::min(line.size() + 1, text.size()));
+    const std::string_view line = take_until(text, '\n');
     const std::vector<std::string_view> fields = list_items(line, " \t");
     if (fields.empty() || fields.front().starts_with('#')) continue;
     Result<RedirectRule> rule = parse_rule(fields);

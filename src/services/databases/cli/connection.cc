@@ -4,6 +4,7 @@
 
 #include <boost/json.hpp>
 
+#include "engine/base/ascii.h"
 #include "front/command/ask_nodes.h"
 #include "front/command/node_tls.h"
 #include "front/command/open_cluster.h"
@@ -47,13 +48,6 @@ Status take_parameter(Connection& connection, std::string_view name, std::string
   else
     add_parameter(connection.text, name, value);
   return {};
-}
-
-/// Removes the text before the first `separator`, and the separator, from `rest`.
-std::string_view take_until(std::string_view& rest, char separator) {
-  const std::string_view first = rest.substr(0, rest.find(separator));
-  rest.remove_prefix(std::min(rest.size(), first.size() + 1));
-  return first;
 }
 
 void skip_conninfo_spaces(std::string_view& rest) {

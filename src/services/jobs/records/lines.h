@@ -3,6 +3,7 @@
 
 #include <memory>
 
+#include "engine/base/ascii.h"
 #include "engine/base/bytes.h"
 #include "engine/base/decompressor.h"
 #include "engine/base/result.h"
@@ -14,11 +15,7 @@ inline constexpr size_t line_bytes_max = 4 << 20;
 inline constexpr size_t step_bytes = 512 << 10;
 
 /// Removes the first line from `lines`, and returns it without its end.
-inline BytesView take_line(BytesView& lines) {
-  const BytesView line = lines.substr(0, lines.find('\n'));
-  lines.remove_prefix(std::min(line.size() + 1, lines.size()));
-  return line;
-}
+inline BytesView take_line(BytesView& lines) { return take_until(lines, '\n'); }
 uint64_t count_lines(BytesView lines);
 /// The beginning of a line in quotes, for a message.
 std::string excerpt(BytesView line);

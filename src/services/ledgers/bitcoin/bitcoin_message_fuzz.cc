@@ -1,4 +1,5 @@
 // Any message that decodes must encode to one that decodes to the same.
+#include "engine/base/ascii.h"
 #include "engine/base/assert.h"
 #include "services/ledgers/bitcoin/message.h"
 
@@ -8,8 +9,7 @@ using namespace asterism::bitcoin;
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   BytesView input{reinterpret_cast<const char*>(data), size};
   (void)parse_frame(input);
-  const std::string_view command = input.substr(0, input.find(' '));
-  input.remove_prefix(std::min(command.size() + 1, input.size()));
+  const std::string_view command = take_until(input, ' ');
   const auto message = decode_message(command, input);
   if (!message || !*message) return 0;
   const Bytes encoded = encode_message(**message);

@@ -44,13 +44,8 @@ inline int64_t wrapping_sum(int64_t base, int64_t delta) {
 }
 
 /// Numbers of records are varints in zigzag order.
-inline int64_t signed_varint(ByteReader& in) {
-  const uint64_t value = in.varint();
-  return static_cast<int64_t>(value >> 1) ^ -static_cast<int64_t>(value & 1);
-}
-inline void put_signed(ByteWriter& out, int64_t value) {
-  out.varint(static_cast<uint64_t>(value) << 1 ^ static_cast<uint64_t>(value >> 63));
-}
+inline int64_t signed_varint(ByteReader& in) { return from_zigzag(in.varint()); }
+inline void put_signed(ByteWriter& out, int64_t value) { out.varint(to_zigzag(value)); }
 
 /// The header of the batch that `in` begins with, which need not be there whole beyond it. Errors: corrupt; unsupported
 /// for another format.

@@ -33,7 +33,7 @@ bool RecordScan::walk(BytesView piece) {
     const size_t size = before - in.remaining();
     if (in.failed() || (field_ != Field::size && size > left_)) return false;
     if (field_ != Field::size) left_ -= size;
-    if (number && !take(static_cast<int64_t>(*number >> 1) ^ -static_cast<int64_t>(*number & 1))) return false;
+    if (number && !take(from_zigzag(*number))) return false;
   }
   return true;
 }

@@ -8,7 +8,7 @@ namespace asterism::streams {
 
 void append_change(int64_t weight, BytesView encoded_row, Bytes& list) {
   ByteWriter out(list);
-  out.varint(static_cast<uint64_t>(weight) << 1 ^ static_cast<uint64_t>(weight >> 63));
+  out.varint(to_zigzag(weight));
   out.raw(encoded_row);
 }
 
@@ -16,10 +16,9 @@ Result<Changes> take_changes(BytesView& list, size_t count) {
   Changes changes;
   ByteReader in(list);
   while (!in.at_end() && changes.size() < count) {
-    const uint64_t zigzag = in.varint();
+    const int64_t weight = from_zigzag(in.varint());
     TRY(Row row, read_row(in));
-    changes.push_back(
-        {.row = std::move(row), .weight = static_cast<int64_t>(zigzag >> 1) ^ -static_cast<int64_t>(zigzag & 1)});
+    changes.push_back({.row = std::move(row), .weight = weight});
   }
   list = in.rest();
   return changes;

@@ -51,8 +51,7 @@ class AvroTypes::Checker {
   }
 
   int64_t take_long(int64_t least = INT64_MIN, int64_t most = INT64_MAX) {
-    const uint64_t zigzag = in_.varint();
-    const auto value = static_cast<int64_t>((zigzag >> 1) ^ (0 - (zigzag & 1)));
+    const int64_t value = from_zigzag(in_.varint());
     if (value < least || value > most) reject("has a number outside its range");
     return in_.failed() ? 0 : value;
   }

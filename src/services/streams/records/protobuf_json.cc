@@ -78,8 +78,6 @@ std::unexpected<SqlError> malformed_message() {
   return sql_error(sqlstate::invalid_binary_representation, "the Protobuf message is malformed");
 }
 
-int64_t without_zigzag(uint64_t bits) { return static_cast<int64_t>(bits >> 1) ^ -static_cast<int64_t>(bits & 1); }
-
 /// Of a message, which each of the parts adds to.
 SqlResult<WireValues> values_in(std::span<const WireValue> parts) {
   WireValues values;
@@ -215,9 +213,9 @@ class ProtobufPrinter {
     const auto narrow = static_cast<uint32_t>(value.bits);
     switch (field.cpp_type()) {
       case PbField::CPPTYPE_INT32:
-        return is_zigzag(field) ? without_zigzag(narrow) : int64_t{static_cast<int32_t>(narrow)};
+        return is_zigzag(field) ? from_zigzag(narrow) : int64_t{static_cast<int32_t>(narrow)};
       case PbField::CPPTYPE_INT64:
-        return is_zigzag(field) ? without_zigzag(value.bits) : static_cast<int64_t>(value.bits);
+        return is_zigzag(field) ? from_zigzag(value.bits) : static_cast<int64_t>(value.bits);
       case PbField::CPPTYPE_UINT32:
         return int64_t{narrow};
       case PbField::CPPTYPE_UINT64:
@@ -289,8 +287,7 @@ SqlResult<uint64_t> bits_for(const PbField& field, const std::string& text) {
   const int64_t integer = std::get<int64_t>(value);
   if (field.cpp_type() == PbField::CPPTYPE_UINT32 && !std::in_range<uint32_t>(integer))
     return unfit_for_field(field, text);
-  const auto bits = static_cast<uint64_t>(integer);
-  return is_zigzag(field) ? bits << 1 ^ static_cast<uint64_t>(integer >> 63) : bits;
+  return is_zigzag(field) ? to_zigzag(integer) : static_cast<uint64_t>(integer);
 }
 
 SqlResult<Bytes> known_message_for(KnownMessage known, const std::string& text) {
@@ -416,10 +413,10 @@ std::string_view protobuf_type_for(Type type) {
 SqlResult<std::string> json_of_protobuf(const ProtobufSchema& schema, BytesView bytes) {
   ByteReader in(bytes);
   // No index stands for the first message.
-  const int64_t count = without_zigzag(in.varint());
+  const int64_t count = from_zigzag(in.varint());
   const PbMessage* message = nullptr;
   for (int64_t level = 0; level < std::max<int64_t>(count, 1); ++level) {
-    const int64_t index = count == 0 ? 0 : without_zigzag(in.varint());
+    const int64_t index = count == 0 ? 0 : from_zigzag(in.varint());
     const int choices = message == nullptr ? schema.file().message_type_count() : message->nested_type_count();
     if (in.failed() || count < 0 || index < 0 || index >= choices)
       return sql_error(sqlstate::invalid_binary_representation, "the record names no message of its Protobuf schema");

@@ -8,14 +8,13 @@ namespace asterism::streams {
 
 Bytes value_of_weight(int64_t weight) {
   Bytes value;
-  if (weight != 0) ByteWriter(value).varint(static_cast<uint64_t>(weight) << 1 ^ static_cast<uint64_t>(weight >> 63));
+  if (weight != 0) ByteWriter(value).varint(to_zigzag(weight));
   return value;
 }
 
 int64_t weight_of_value(BytesView value) {
   if (value.empty()) return 0;
-  const uint64_t zigzag = ByteReader(value).varint();
-  return static_cast<int64_t>(zigzag >> 1) ^ -static_cast<int64_t>(zigzag & 1);
+  return from_zigzag(ByteReader(value).varint());
 }
 
 Status fold_into(Bytes& newer, BytesView older, Fold fold) {

@@ -10,9 +10,6 @@ namespace asterism::tables {
 
 namespace {
 
-int64_t unzigzag(uint64_t value) { return static_cast<int64_t>(value >> 1) ^ -static_cast<int64_t>(value & 1); }
-uint64_t zigzag(int64_t value) { return (static_cast<uint64_t>(value) << 1) ^ static_cast<uint64_t>(value >> 63); }
-
 struct Parts {
   int64_t months = 0;
   int64_t days = 0;
@@ -22,9 +19,9 @@ struct Parts {
 
 bool read_parts(BytesView value, Parts& parts) {
   ByteReader in(value);
-  parts.months = unzigzag(read_vint(in));
-  parts.days = unzigzag(read_vint(in));
-  parts.nanoseconds = unzigzag(read_vint(in));
+  parts.months = from_zigzag(read_vint(in));
+  parts.days = from_zigzag(read_vint(in));
+  parts.nanoseconds = from_zigzag(read_vint(in));
   parts.trailing = !in.at_end();
   return !in.failed();
 }
@@ -200,9 +197,9 @@ Status DurationValue::check(BytesView value) {
 Bytes DurationValue::to_bytes() const {
   Bytes bytes;
   ByteWriter out(bytes);
-  write_vint(out, zigzag(months));
-  write_vint(out, zigzag(days));
-  write_vint(out, zigzag(nanoseconds));
+  write_vint(out, to_zigzag(months));
+  write_vint(out, to_zigzag(days));
+  write_vint(out, to_zigzag(nanoseconds));
   return bytes;
 }
 

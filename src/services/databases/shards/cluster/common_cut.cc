@@ -1,5 +1,6 @@
 #include "services/databases/shards/cluster/common_cut.h"
 
+#include "engine/base/ascii.h"
 #include "engine/base/hash.h"
 #include "services/databases/shards/cluster/node_sessions.h"
 
@@ -12,8 +13,7 @@ std::string ShardCut::text() const { return fmt::format("{}@{}@{}@{}", instance,
 std::optional<ShardCut> ShardCut::parse(std::string_view text) {
   std::string_view rest = text;
   const auto take = [&] {
-    const std::string_view field = rest.substr(0, rest.find('@'));
-    rest.remove_prefix(std::min(rest.size(), field.size() + 1));
+    const std::string_view field = take_until(rest, '@');
     return field;
   };
   const auto take_number = [&] { return parse_unsigned(take()).value_or(0); };

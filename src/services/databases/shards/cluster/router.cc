@@ -1,5 +1,6 @@
 #include "services/databases/shards/cluster/router.h"
 
+#include "engine/base/ascii.h"
 #include "engine/base/contains.h"
 
 namespace asterism::databases::shards {
@@ -19,8 +20,7 @@ Task<void> add_lock_waits(const ShardedDatabase& database, uint32_t shard, std::
   const Bytes listed = (co_await database.ask(shard, query, deadlock_call_limit)).value_or("");
   std::string_view rest = listed;
   const auto take_process = [&] {
-    const std::string_view digits = rest.substr(0, rest.find(' '));
-    rest.remove_prefix(std::min(rest.size(), digits.size() + 1));
+    const std::string_view digits = take_until(rest, ' ');
     return Process{.shard = shard, .id = static_cast<uint32_t>(parse_unsigned(digits).value_or(0))};
   };
   while (!rest.empty()) waits.push_back({.waiter = take_process(), .holder = take_process()});

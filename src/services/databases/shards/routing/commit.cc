@@ -1,5 +1,6 @@
 #include "services/databases/shards/routing/commit.h"
 
+#include "engine/base/ascii.h"
 #include "engine/base/assert.h"
 #include "engine/base/contains.h"
 #include "services/databases/defects.h"
@@ -21,8 +22,7 @@ std::optional<PreparedName> PreparedName::parse(std::string_view text) {
   if (!text.starts_with(prepared_prefix)) return std::nullopt;
   std::string_view rest = text.substr(prepared_prefix.size());
   const auto take_number = [&] {
-    const std::string_view digits = rest.substr(0, rest.find(':'));
-    rest.remove_prefix(std::min(rest.size(), digits.size() + 1));
+    const std::string_view digits = take_until(rest, ':');
     return parse_unsigned(digits).value_or(0);
   };
   const PreparedName name{.decider = take_number(), .transaction = take_number(), .nonce = take_number()};

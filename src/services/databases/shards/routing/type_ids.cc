@@ -1,12 +1,13 @@
 #include "services/databases/shards/routing/type_ids.h"
 
+#include "engine/base/ascii.h"
+
 namespace asterism::databases::shards {
 
 static std::map<std::string_view, uint32_t> types_by_name(std::string_view list) {
   std::map<std::string_view, uint32_t> types;
   while (!list.empty()) {
-    const std::string_view line = list.substr(0, list.find('\n'));
-    list.remove_prefix(std::min(list.size(), line.size() + 1));
+    const std::string_view line = take_until(list, '\n');
     const size_t blank = std::min(line.size(), line.find(' '));
     types[line.substr(blank)] = static_cast<uint32_t>(parse_unsigned(line.substr(0, blank)).value_or(0));
   }
