@@ -6,22 +6,22 @@
 
 namespace asterism::databases {
 
-/// Of the move's slot, publication and subscription, and the application_name of its sessions.
+/// Returns the name of the move's slot, publication and subscription, which is also its sessions' application_name.
 std::string copy_name_of(const Change& change);
-/// On the target's primary: lets the unfinished copy be dropped.
+/// Drops the move's subscription on the target's primary, so that the unfinished copy can be dropped.
 Task<Status> drop_move_subscription(Catalog& catalog, const Change& change);
-/// On the source's primary.
+/// Removes the move's slots and publications. Call it on the source's primary.
 Task<Status> unpublish_move(Catalog& catalog, const Change& change);
 
 class FollowingMove {
  public:
-  /// The references must outlive it.
+  /// The references must outlive this object.
   FollowingMove(std::shared_ptr<ServerRun> target, InstanceGroup& source, Sessions& sessions, Change change);
 
-  // Both fail with wrong_epoch if the source's primary has changed, which takes the slot along.
+  // follow() and catch_up() fail with wrong_epoch if the source's primary has changed, since that loses the slot.
   /// Copies the database, which the target must lack. Completes when the copy lags little.
   Task<Status> follow() { return unless_source_fails_over(copy_and_follow()); }
-  /// For a source without sessions. Completes when the copy is whole.
+  /// Completes when the copy is complete. The source must have no sessions.
   Task<Status> catch_up() { return unless_source_fails_over(finish_copy()); }
 
   bool is_of(const ServerRun& run, const Change& change) const {
@@ -41,7 +41,7 @@ class FollowingMove {
   Sessions& sessions_;
   const Change change_;
   const logical::Subscription subscription_;
-  std::optional<uint64_t> source_epoch_;  // when the attempt began
+  std::optional<uint64_t> source_epoch_;  // the source's epoch when the attempt began
   std::unique_ptr<SourceSocket> socket_;
   std::unique_ptr<Link> source_link_;
   LogicalCopy copy_;

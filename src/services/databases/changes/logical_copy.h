@@ -10,7 +10,7 @@
 
 namespace asterism::databases {
 
-/// Runs statements of which at most one gives a value, and yields that.
+/// Runs SQL statements, of which at most one returns a value, and returns that value.
 using RunSql = std::function<Task<Result<Bytes>>(std::string)>;
 
 /// Removes the slots and publications of a copy from its source, as far as they exist.
@@ -28,15 +28,15 @@ class LogicalCopy {
   };
   struct Progress {
     uint64_t tables = 0, ready_tables = 0, compared_tables = 0;
-    uint64_t bytes = 0;         // of the source's tables
-    uint64_t copied_bytes = 0;  // of the target's database
+    uint64_t bytes = 0;         // size of the source's tables
+    uint64_t copied_bytes = 0;  // size of the target's database
     uint64_t lag_bytes = 0;
     Duration lag{0};
-    /// A postmaster that dies before its children lets the subscription confirm commits that the group lacks. So all
-    /// tables are compared then.
+    /// Whether the target has failed over. All tables are compared then, because a postmaster that dies before its
+    /// children lets the subscription confirm commits that the group lacks.
     bool has_failed_over = false;
   };
-  /// Two are equal if no write of the source lies between them.
+  /// The source's state at one time. Two moments are equal if the source took no write between them.
   struct Moment {
     std::string last_commit;
     TextRow sequences;
@@ -48,21 +48,22 @@ class LogicalCopy {
 
   LogicalCopy(Executor& executor, Sides sides) : executor_(executor), sides_(std::move(sides)) {}
 
-  /// Changes nothing. Errors: invalid_argument, with all obstacles.
+  /// Checks that the source can be followed, and changes nothing. Errors: invalid_argument, which lists all obstacles.
   Task<Status> inspect();
   /// Publishes and subscribes, and completes when all tables have had their first copy.
   Task<Status> start();
-  /// Renews progress(), and restarts a subscription that has stopped. Fails if the copy cannot become right any more.
+  /// Updates progress(), and restarts a subscription that has stopped. Fails if the copy can no longer become correct.
   Task<Status> look();
-  /// Fails after DDL, or where a new obstacle has come up. look() does it every few seconds.
+  /// Fails if the source has had DDL, or has a new obstacle. look() calls this every few seconds.
   Task<Status> check_source();
   /// Completes when the target has all that was committed before the call.
   Task<Status> catch_up();
-  /// Catches up first.
+  /// Catches up, and then returns the source's current Moment.
   Task<Result<Moment>> present_moment();
-  /// For a source without writers, after catch_up().
+  /// Fails if the compared tables differ between source and copy. Call it after catch_up(), with the writers stopped.
   Task<Status> compare();
-  /// After compare(): ends the subscription, and carries what it does not. The source still needs unpublish_copy().
+  /// Drops the subscription, and transfers what it does not replicate: sequences and materialized views. Call it after
+  /// compare(). The source still needs unpublish_copy().
   Task<Status> finish();
 
   const Progress& progress() const { return progress_; }
@@ -91,11 +92,11 @@ class LogicalCopy {
   logical::Relations relations_;
   Progress progress_;
   std::string last_commit_;
-  std::string first_server_;      // of the target
-  std::deque<Sample> unapplied_;  // the oldest first
+  std::string first_server_;      // the target's server when the subscription began
+  std::deque<Sample> unapplied_;  // WAL ends that the target has not applied, oldest first
   Instant checked_at_ = executor_.now(), received_at_ = executor_.now();
   std::pair<uint64_t, uint64_t> reached_;  // ready tables, and the applied position once all are ready
-  uint32_t failures_ = 0;                  // of the subscription, since `reached_` has changed
+  uint32_t failures_ = 0;                  // the subscription's failures since `reached_` last changed
 };
 
 }  // namespace asterism::databases

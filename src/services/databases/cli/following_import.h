@@ -10,33 +10,33 @@ namespace asterism::databases {
 
 class FollowingImport {
  public:
-  /// The references must outlive it.
+  /// The references must outlive the import.
   struct Parts {
     RealCore& core;
     ClientPrograms& programs;
     RouteClient& routes;
     Connection source;
-    Connection draft;  // in the cluster; its name is that of the subscription and the slot
+    Connection draft;  // the new database in the cluster; the subscription and the slot share its name
     bool json = false;
   };
   struct Signals {
     bool any = false;
-    bool aborts = false;  // a second one, or a hangup
+    bool aborts = false;  // a second signal, or a hangup
   };
 
   explicit FollowingImport(Parts parts);
 
-  /// Changes nothing. Errors: those of LogicalCopy::inspect().
+  /// Checks that the source can be followed, and changes nothing. Errors: those of LogicalCopy::inspect().
   Task<Status> inspect();
-  /// For a draft that has the schema. Runs the core: copies the rows, follows until a signal, and switches.
+  /// Copies the rows, follows until a signal, and switches. The draft must have the schema. Runs the core's event loop.
   Status run(Signals& signals);
-  /// Removes the slots and publications from the source, or says how to. Runs the core; a signal ends it.
+  /// Removes the source's slots and publications, or prints how to. Runs the core's event loop until done or a signal.
   void release_source(Signals& signals);
 
   uint64_t bytes() const { return copy_.progress().bytes; }
 
  private:
-  /// It connects again when its connection is lost, so all statements must bear being repeated.
+  /// A session reconnects when its connection is lost, so all statements must be safe to repeat.
   struct Session {
     Connection connection;
     std::unique_ptr<Psql> psql{};

@@ -9,7 +9,7 @@
 
 namespace asterism {
 
-/// psql would roll the transaction back without a word.
+/// Fails if a script has left its transaction open, which psql would roll back silently.
 inline constexpr const char* check_init_committed =
     "DO $$BEGIN IF pg_current_xact_id_if_assigned() IS NOT NULL THEN RAISE 'COMMIT is missing'; END IF; END$$";
 

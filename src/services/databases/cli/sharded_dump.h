@@ -1,4 +1,4 @@
-// The script of a database with shards, for a PostgreSQL without them. It has whole transactions.
+// Dumps a sharded database as a script for a PostgreSQL without shards. The dump has only whole transactions.
 // See docs/internals/database-shards.md#backups.
 #pragma once
 
@@ -10,15 +10,15 @@ namespace asterism::databases {
 
 class ShardedDump {
  public:
-  /// Null if the database has no shards. The programs must outlive it.
+  /// Returns null if the database has no shards. `programs` must outlive the dump.
   static Task<Result<std::unique_ptr<ShardedDump>>> open(ClientPrograms& programs, Connection database);
 
   const std::vector<std::string>& instances() const { return instances_; }
-  /// No bytes at the end. The script needs DumpFilter::leave_out_shards().
+  /// Returns the script's next bytes, or none at its end. The script needs DumpFilter::leave_out_shards().
   Task<Result<Bytes>> read();
 
  private:
-  /// A text, or else a run of pg_dump.
+  /// A part of the script: literal text, or else the output of a run of pg_dump.
   struct Part {
     Bytes text{};
     size_t shard = 0;

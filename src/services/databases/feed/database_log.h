@@ -12,10 +12,10 @@ struct LoggedShard {
   size_t number = 0, count = 1;
 };
 
-/// On the first shard, it yields the instances of all.
+/// Lists the instances of all shards. Run it on the first shard.
 inline constexpr const char* list_shards_sql = "SELECT instance FROM pg_shards.map ORDER BY number -- list_shards";
 
-/// Its tables must be those of ShardedTable. The references must outlive it.
+/// Opens a shard's log. The tables passed to the log must be ShardedTables. The references must outlive the log.
 Task<Result<std::unique_ptr<ChangeLog>>> open_database_log(const ServiceContext& context, Gateway& gateway,
                                                            LoggedShard shard);
 

@@ -15,18 +15,18 @@ struct LogSlot {
 
 /// Creates the slot if the database has none, or has lost it.
 Task<Result<LogSlot>> find_or_create_log_slot(Link& link, uint64_t random);
-/// Empty without one. This link, and the next, may be ordinary ones.
+/// Returns the slot's name, or "" if there is no slot. Here and in inherit_log_slot(), an ordinary link will do.
 Task<Result<std::string>> name_of_log_slot(Link& link);
-/// For the new shard of a split. The slot replaces that of an earlier attempt.
+/// Creates the slot on the new shard of a split, and drops any slot of an earlier attempt.
 Task<Status> inherit_log_slot(Link& link, std::string name);
-/// Gives the session a temporary copy of the slot, and yields that.
+/// Creates a temporary copy of the slot for the session, and returns the copy.
 Task<Result<LogSlot>> copy_log_slot(Link& link, std::string slot, uint64_t random);
 /// See ChangeLogs::release().
 Task<Status> advance_log_slot(Link& link, std::vector<ChangeLogs::Need> needs);
-/// What these readers need of one shard.
+/// Returns what each of these readers needs of one shard's log.
 std::vector<ChangeLogs::Need> needs_in(std::span<const ChangeLogs::ShardNeeds> readers, size_t shard);
 
-/// Yields a JSON array of the instance's databases that have such a slot.
+/// Lists the instance's databases that have a log slot, as a JSON array.
 inline constexpr const char* list_log_slots_sql =
     "SELECT to_json(ARRAY(SELECT database FROM pg_replication_slots WHERE slot_name ~ '^asterism_views_')) "
     "-- list_log_slots";

@@ -17,30 +17,31 @@ struct ReceivedTransaction {
   uint32_t id = 0;
   LoggedTransaction head{};  // without changes
   std::vector<Line> lines{};
-  bool moves_rows = false;      // it is one of a split, whose further lines are left out
-  bool changes_shards = false;  // it may have added one
+  bool moves_rows = false;      // a split's transaction; its further lines are left out
+  bool changes_shards = false;  // the transaction may have added a shard
 };
 
 class LogStream {
  public:
-  /// It receives no more while it keeps so much. Only a larger transaction is taken in parts.
+  /// The stream stops receiving while it buffers this many bytes. Only a larger transaction is taken in parts.
   static constexpr size_t kept_bytes_max = 4 << 20;
   /// A longer line is cut.
   static constexpr size_t line_bytes_max = 16 << 20;
 
-  /// The link is streaming from the position on. The executor must outlive it.
+  /// The link must be streaming from `position` on. The executor must outlive the stream.
   LogStream(Executor& executor, std::unique_ptr<Link> link, uint64_t position, std::function<void()> on_news);
 
-  /// A large transaction that another stream has yielded up to that line. It gets its commit's position and time.
+  /// Resumes a large transaction whose first `lines_taken` lines another stream has returned. The transaction gets its
+  /// commit's position and time from `head`.
   void resume(uint32_t id, const LoggedTransaction& head, uint64_t lines_taken);
 
   const Status& status() const { return status_; }
   bool has_news() const { return !status_ || position_ > taken_position_ || has_part(); }
-  /// Behind all transactions that have ended.
+  /// Returns the log position after all transactions that have ended.
   uint64_t position() const { return position_; }
-  /// Those that have ended; or else the next part of one that fills the memory.
+  /// Returns the transactions that have ended, or else the next part of an open transaction that fills the buffer.
   std::vector<ReceivedTransaction> take();
-  /// Drops the rest of the transaction of which take() has yielded a part, and yields its head. Nothing may follow.
+  /// Skips the rest of the transaction that take() has returned in part, and returns its head. No call may follow.
   Task<Result<LoggedTransaction>> skip_to_commit();
 
  private:
@@ -62,8 +63,8 @@ class LogStream {
   uint64_t position_, taken_position_;
   std::vector<ReceivedTransaction> ended_;
   std::optional<ReceivedTransaction> open_;
-  uint64_t lines_ = 0;                 // of open_, from its beginning
-  size_t bytes_ = 0, open_bytes_ = 0;  // the former includes the latter
+  uint64_t lines_ = 0;                 // lines of open_ since its beginning
+  size_t bytes_ = 0, open_bytes_ = 0;  // bytes_ includes open_bytes_
   std::optional<Resumed> resumed_;
   WaitQueue changed_;
   TaskGroup tasks_;

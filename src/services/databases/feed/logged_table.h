@@ -7,15 +7,15 @@
 
 namespace asterism::databases {
 
-/// SQL for a text that changes with any DDL on the objects in `oids`, an expression of the type oid[].
+/// Returns SQL for a version that changes with any DDL on the objects in `oids`, an expression of the type oid[].
 std::string version_sql(std::string_view oids);
 
-/// Its calls are those of LoggedTable.
+/// The methods mean the same as those of LoggedTable.
 class PostgresLoggedTable {
  public:
   using Use = LoggedTable::Use;
 
-  /// Errors also: unsupported, unauthorized; wrong_epoch, if DDL came in between.
+  /// Further errors: unsupported, unauthorized; wrong_epoch, if DDL changed the table during the call.
   static Task<Result<std::unique_ptr<PostgresLoggedTable>>> open(SourceWays ways, FeedName name,
                                                                  std::vector<std::string> columns, Use use);
 
@@ -29,16 +29,16 @@ class PostgresLoggedTable {
   Use use() const { return use_; }
   /// The table and its partitions, as the log names them.
   const std::vector<std::string>& parts() const { return parts_; }
-  /// The log's lines are no longer its own: it is a copy of the first shard's table.
+  /// Ignores this table's lines in the log, because the table is a copy of the first shard's.
   void ignore_changes() { parts_.clear(); }
   bool had_partition(std::string_view name) const;
-  /// For a line of another table. Whether that could be a name that it or a partition had between two checks.
+  /// Whether the unknown table name in `line` could be one that this table or a partition had between two checks.
   bool resembles_partition(const DecodedLine& line) const;
-  /// For version_sql(): "{1,2}".
+  /// Returns the OIDs for version_sql(), such as "{1,2}".
   const std::string& oids() const { return oids_; }
-  /// Without its table and number. The line changes a row of one of the parts.
+  /// Returns the line's change, with `table` and `number` unset. The line must change a row of one of parts().
   LoggedChange change_in(const DecodedLine& line, bool is_cut) const;
-  /// The line truncates one of the parts.
+  /// Returns whether the table or only a partition is truncated. The line must truncate one of parts().
   LoggedChange::Kind truncation_in(const DecodedLine& line) const;
 
  private:
@@ -50,13 +50,13 @@ class PostgresLoggedTable {
   std::unique_ptr<FeedSource> source_;
   std::string name_, version_, oids_;
   std::vector<std::string> parts_;
-  /// As the log spells them: the columns that were asked for, and then those of the key.
+  /// The names of the requested columns and then of the key's columns, as the log spells them.
   std::vector<std::string> names_;
-  std::vector<bool> is_padded_;  // of the former
-  /// Likewise: all of the table, and those that no dropped one precedes, which have always had their place.
+  std::vector<bool> is_padded_;  // for each requested column
+  /// The names of all columns, and of those that no dropped column precedes, which have always had their position.
   std::vector<std::string> all_columns_, steady_columns_;
   Bytes key_tag_;
-  bool has_key_ = false;  // that the log spells as reads do
+  bool has_key_ = false;  // the table has a key that the log spells as reads do
   bool is_spelled_alike_ = true;
 };
 

@@ -1,4 +1,5 @@
-// A followed table on all shards of its database, of which most have one (docs/internals/database-logs.md#shards).
+// A followed table on all shards of its database. Most databases have one shard
+// (docs/internals/database-logs.md#shards).
 #pragma once
 
 #include "services/databases/feed/logged_table.h"
@@ -9,7 +10,7 @@ class ShardedTable final : public LoggedTable {
  public:
   /// Yields the user's sessions with the shard on that instance.
   using SessionsOf = std::function<std::shared_ptr<SessionPool>(const std::string& instance)>;
-  /// `first_shard`: its instance; empty for a database without shards. Errors: those of PostgresLoggedTable::open().
+  /// `first_shard`: that shard's instance; empty for a database without shards. Errors: as PostgresLoggedTable::open().
   static Task<Result<std::unique_ptr<LoggedTable>>> open(SessionsOf sessions_of, std::string first_shard, FeedName name,
                                                          std::vector<std::string> columns, Use use);
 
@@ -28,7 +29,7 @@ class ShardedTable final : public LoggedTable {
   std::string kind_, version_;
 };
 
-/// Reads these sources one after the other. Each key is in one of them at most. They must outlive it.
+/// Returns a source that reads `shards` in turn. Each key is in at most one of them. They must outlive the result.
 std::unique_ptr<FeedSource> unite_sources(std::vector<FeedSource*> shards);
 
 }  // namespace asterism::databases

@@ -6,20 +6,20 @@
 namespace asterism::databases {
 
 struct DatabaseStatement {
-  bool drops = false;  // else it creates
+  bool drops = false;  // DROP DATABASE; otherwise CREATE DATABASE
   std::string database;
   std::string text;
 
-  /// None for other statements, and for a name that the server would cut or that has escapes.
+  /// Returns none for other statements, and for a name that the server would truncate or that has escapes.
   static std::optional<DatabaseStatement> parse(std::string_view text);
-  /// The statement of the first message, if that is a whole Query or Parse, and no other statement follows.
+  /// Returns the statement of the first message, if that is a whole Query or Parse and no other statement follows.
   static std::optional<DatabaseStatement> find(BytesView requests);
 };
 
-/// Requests for which find() has yielded a statement, with another text in its place.
+/// Returns `requests` with `text` in place of the statement that find() has found in them.
 Bytes with_statement_text(BytesView requests, std::string_view text);
 
-/// Follows the lengths of a client's messages, which may be cut anywhere.
+/// Tracks the boundaries of a client's messages, whose bytes may arrive split anywhere.
 class RequestFrames {
  public:
   /// Whether a message begins with the first of these bytes.

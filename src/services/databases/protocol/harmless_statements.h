@@ -1,4 +1,4 @@
-// Tells statements that add no data by their first word: those that free space, and those that control a session. Pure.
+// Recognizes, by their first word, statements that add no data: those that free space or control a session. Pure.
 #pragma once
 
 #include <cstdint>
@@ -9,7 +9,7 @@ namespace asterism::databases {
 /// The harmless statements at the beginning of a text.
 struct HarmlessStatements {
   uint32_t count = 0;
-  size_t bytes = 0;  // with the last one's semicolon
+  size_t bytes = 0;  // including the last statement's semicolon
   bool are_all = false;
 };
 

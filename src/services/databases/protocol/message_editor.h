@@ -1,4 +1,4 @@
-// Follows the messages in one direction of a session, which may be cut anywhere, and replaces some. Pure.
+// Tracks the messages in one direction of a session, whose bytes may arrive split anywhere, and replaces some. Pure.
 #pragma once
 
 #include <algorithm>
@@ -12,8 +12,8 @@ class MessageEditor {
  public:
   static constexpr size_t head_bytes = 1 + wire::length_bytes, shown_bytes_max = 64 << 10;
 
-  /// Calls `edit` for each message. It sees up to shown_bytes_max of the body if `reads` is true for the type, and else
-  /// none. It may yield what takes the place of the head and of that part. Bytes are held back until `edit` has seen
+  /// Calls `edit` for each message, with up to shown_bytes_max of the body if `reads` is true for the type, and else
+  /// with none. `edit` may return a replacement for the head and that part. Bytes are held back until `edit` has seen
   /// them. The result is valid until the next call, and as long as `bytes`.
   template <class Reads, class Edit>
   BytesView pass(BytesView bytes, Reads reads, Edit edit) {

@@ -10,14 +10,14 @@ namespace asterism::databases {
 
 class QueryAnswer {
  public:
-  /// Of all values, names and notices together. Beyond it rows are left out, and so are further results and notices.
+  /// The limit on all values, names and notices together. Beyond it, further rows, results and notices are left out.
   static constexpr size_t bytes_max = 4 << 20;
 
   explicit QueryAnswer(size_t rows_max) : rows_max_(rows_max) {}
 
-  /// The body may be cut, as Link::receive_cut() does it. A row that is cut ends its result's rows.
+  /// Adds a message, whose body Link::receive_cut() may have truncated. A truncated row ends its result's rows.
   void add(const wire::Message& message);
-  /// After ReadyForQuery, or an error that ends the session.
+  /// Whether ReadyForQuery has arrived, or an error that ends the session.
   bool is_complete() const { return is_complete_; }
   /// {"results": [{"columns": [{"name", "type"}], "rows", "tag", "truncated"}], "notices": [REPORT], "error": REPORT or
   /// null}, where a REPORT is {"state", "message", "hint", "position"}. Only common types have a name.
@@ -35,8 +35,8 @@ class QueryAnswer {
   boost::json::array results_, notices_;
   boost::json::value error_;
   boost::json::array columns_, rows_;  // of the statement that is being answered
-  bool is_truncated_ = false;          // its rows
-  bool has_left_out_ = false;          // results or notices
+  bool is_truncated_ = false;          // rows of that statement were left out
+  bool has_left_out_ = false;          // results or notices were left out
   bool is_complete_ = false;
 };
 

@@ -9,12 +9,13 @@
 
 namespace asterism::databases {
 
-/// It must see all bytes of the session behind the start-up packet. Results last as those of MessageEditor::pass().
+/// The barrier must see all of the session's bytes after the start-up packet. Results stay valid as long as those of
+/// MessageEditor::pass().
 class WriteBarrier {
  public:
   static constexpr std::string_view read_only = "SET transaction_read_only = on;";
 
-  /// While `is_refusing`, it puts `read_only` before each statement that is not harmless.
+  /// Inserts `read_only` before each statement that is not harmless, while `is_refusing` is true.
   BytesView pass_requests(BytesView requests, bool is_refusing);
   /// Removes the answers to `read_only`, and turns the errors of refused and cancelled statements into 53100 with the
   /// `reason`, which is that of the latest refusal.
@@ -43,9 +44,9 @@ class WriteBarrier {
   Place requested_{.batch = 1};  // the start-up is the first batch
   Place answered_;
   std::deque<Place> own_steps_;
-  std::set<std::string, std::less<>> harmless_names_;  // of prepared statements
+  std::set<std::string, std::less<>> harmless_names_;  // names of harmless prepared statements
   bool follows_sync_ = false;
-  bool has_guarded_ = false;  // a transaction that has not ended
+  bool has_guarded_ = false;  // `read_only` was inserted into a transaction that has not ended
 };
 
 }  // namespace asterism::databases

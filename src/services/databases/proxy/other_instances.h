@@ -1,9 +1,9 @@
-// Takes a session's CREATE DATABASE or DROP DATABASE to the instance that the name leads to, where the session's own
-// has no database of that name.
+// Forwards a session's CREATE DATABASE or DROP DATABASE to the instance that the name maps to, if the session's own
+// instance has no database of that name.
 //
-// The own server gets a stand-in, which drops a database that does not exist. Only that error has the real statement
-// run, and gives way to its answer. So the own server still decides whether and when the statement is executed: not by
-// a mere Parse, and not in a transaction or a read-only session.
+// The session's server gets a stand-in statement, which drops a database that does not exist. Only its error triggers
+// the real statement, whose answer replaces the error. So the session's server still decides whether and when the
+// statement is executed: not by a mere Parse, and not in a transaction or a read-only session.
 #pragma once
 
 #include <deque>
@@ -19,21 +19,21 @@ class Sessions;
 
 class OtherInstances {
  public:
-  /// Null where a session needs none: the cluster has one instance, or the client has named its instance.
+  /// Returns null if nothing needs forwarding: the cluster has one instance, or the client has named its instance.
   static std::unique_ptr<OtherInstances> for_session(const ServiceContext& context, Groups& groups, Sessions& sessions,
                                                      const proto::Login& login, const std::optional<Principal>& role);
   OtherInstances(const ServiceContext& context, Groups& groups, Sessions& sessions, proto::Login login,
                  std::optional<Principal> role)
       : context_(context), groups_(groups), sessions_(sessions), login_(std::move(login)), role_(std::move(role)) {}
 
-  /// For each piece of the client's requests.
+  /// Finds a CREATE DATABASE or DROP DATABASE. Call it for each piece of the client's requests.
   std::optional<DatabaseStatement> scan(BytesView requests) {
     return frames_.scan(requests) ? DatabaseStatement::find(requests) : std::nullopt;
   }
-  // Both may put other bytes in the place of the given ones, which last until their next call.
+  // divert() and answer() may point the given view at other bytes, which stay valid until that method's next call.
   /// `statement`: what scan() has found in these requests.
   Task<void> divert(DatabaseStatement statement, BytesView& requests);
-  /// `answers` has an ErrorResponse at `error_at`. True if that was a stand-in's.
+  /// Replaces the ErrorResponse at `error_at` with the real answer and returns true, if a stand-in caused the error.
   Task<bool> answer(BytesView& answers, size_t error_at);
 
  private:
@@ -52,7 +52,7 @@ class OtherInstances {
   const proto::Login login_;
   const std::optional<Principal> role_;
   RequestFrames frames_;
-  std::deque<Diverted> diverted_;  // the latest last; a prepared one may be executed again
+  std::deque<Diverted> diverted_;  // oldest first; a prepared statement may be executed again
   Bytes requests_, answers_;
 };
 

@@ -7,11 +7,11 @@ namespace asterism::databases {
 
 class SourceSocket {
  public:
-  /// The references must outlive it. `source`: an instance's group.
+  /// The references must outlive the socket. `source`: the source instance's group.
   static Result<std::unique_ptr<SourceSocket>> open(Postmaster& target, InstanceGroup& source, Sessions& sessions);
   SourceSocket(Executor& executor, InstanceGroup& source, Sessions& sessions, std::unique_ptr<Listener> listener);
 
-  /// A session of this node. It ends with the socket at the latest.
+  /// Opens a session from this node to the source's primary. The session ends with the socket at the latest.
   Task<Result<std::unique_ptr<Link>>> log_in(std::string database);
 
  private:

@@ -12,9 +12,9 @@ inline constexpr std::string_view tcp_setting_names[] = {"tcp_keepalives_idle", 
 
 struct TcpSettings {
   KeepAlive keep_alive{};
-  Duration user_timeout{0};  // 0: the system's
+  Duration user_timeout{0};  // 0: the system's default
 
-  /// `values`: by name, as PostgreSQL reads them. 0 means the default, and so does a value that the server will refuse.
+  /// Parses settings by name, as PostgreSQL does. 0 means the default, and so does a value that the server will refuse.
   static TcpSettings parse(const std::map<std::string, std::string>& values);
 };
 

@@ -1,4 +1,5 @@
-// The primary's base backups. A new one counts, and replaces the old, only when another server has confirmed it.
+// Stores the primary's base backups. A new backup counts, and replaces the old, once another server has confirmed it.
+// rule_on() has the exceptions.
 #pragma once
 
 #include "services/databases/server/disk_guard.h"
@@ -14,11 +15,11 @@ class BaseKeeper {
   BaseKeeper(Postmaster& server, WalReceiver& wal, Witness& witness, DiskGuard& disks, AwaitGroup await_group)
       : server_(server), wal_(wal), witness_(witness), disks_(disks), await_group_(std::move(await_group)) {}
 
-  /// An instance's first base backup needs no confirmation.
+  /// Stores a base backup. An instance's first one needs no confirmation.
   Task<Status> store();
-  /// Stores one whenever it is due. Ends only with the server.
+  /// Stores a base backup whenever one is due. Ends only with the server.
   Task<Status> run();
-  /// Why no new base backup counts, although one is due. Otherwise empty.
+  /// Returns why no new base backup counts although one is due, or else an empty string.
   const std::string& trouble() const { return trouble_; }
   bool is_damaged() const { return is_damaged_; }
 

@@ -1,4 +1,4 @@
-// The rights of `postgres`, as which all clients act without logins. See docs/internals/databases.md.
+// Manages the rights of `postgres`, the role of all clients when logins are off. See docs/internals/databases.md.
 #pragma once
 
 #include "services/databases/server/catalog.h"
@@ -10,11 +10,11 @@ class CommonRole {
   CommonRole(const ServiceContext& context, Catalog& catalog) : context_(context), catalog_(catalog) {}
 
   bool is_superuser() const;
-  /// For the primary, before a login: gives the role the rights that fit this node's settings, unless that was done.
+  /// Gives the role the rights that fit this node's settings, unless that was done. Runs on the primary before a login.
   Task<Status> prepare();
-  /// A client may have changed roles. After a failure the next prepare() tries again.
+  /// Adjusts the rights again, since a client may have changed roles. After a failure the next prepare() retries.
   Task<void> renew();
-  /// Without logins, it says how the role gets the right to replicate if that is lacking. Errors: invalid_argument.
+  /// Fails with invalid_argument and a remedy if logins are off and the role lacks the right to replicate.
   Task<Status> check_replication();
 
  private:

@@ -9,27 +9,27 @@ namespace asterism::databases {
 
 class DiskGuard {
  public:
-  /// `sessions`: the number of the server's.
+  /// `sessions`: the number of the server's sessions.
   DiskGuard(Postmaster& server, WalReceiver& wal, const uint32_t& sessions)
       : server_(server), wal_(wal), sessions_(sessions) {}
 
-  /// Its tasks end with the server.
+  /// Starts the guard's tasks, which end with the server.
   void start();
 
   bool is_refusing() const { return is_refusing_; }
-  /// Of the latest refusal.
+  /// Returns the reason for the latest refusal of writes.
   const std::string& reason() const { return reason_; }
 
-  /// The first read of a page writes WAL. So on a pressed disk long answers wait for the group, and during a refusal
-  /// also until a checkpoint has removed that WAL.
+  /// Whether readers are slowed, because the first read of a page writes WAL. On a pressed disk long answers wait for
+  /// the group, and during a refusal also until a checkpoint has removed that WAL.
   bool paces_readers() const { return deciding_.is(Fullness::pressed); }
   Task<void> pace_reader(size_t answer_bytes);
 
-  /// What a base backup may take from now on. Readers that need the reserve go first.
+  /// Returns the space that a base backup may take from now on. Readers that need the reserve have priority.
   uint64_t base_room_bytes() const { return holds_readers() ? 0 : room_for_base(deciding_, is_refusing_, is_freeing_); }
-  /// Of all databases, when they were last measured.
+  /// Returns the size of all databases, as last measured.
   uint64_t data_bytes() const { return data_bytes_; }
-  /// Whether one should be stored in order to free space.
+  /// Whether a base backup should be stored in order to free space.
   bool wants_base() const;
   /// Errors: no_space if a base backup is unlikely to fit.
   Task<Status> check_room_for_base();
@@ -51,25 +51,25 @@ class DiskGuard {
   Postmaster& server_;
   WalReceiver& wal_;
   const uint32_t& sessions_;
-  DiskSpace own_, deciding_;  // with the backlog as written
+  DiskSpace own_, deciding_;  // both count the WAL backlog as already written
   std::map<NodeId, DiskSpace> others_;
   bool is_refusing_ = false;
   bool is_freeing_ = false;  // from a refusal on, until there is room or nothing is left to free
   std::string reason_;
 
-  /// Of a refusal: the latest cancellation of statements.
+  /// The latest cancellation of statements during a refusal.
   struct Cancelled {
     std::unique_ptr<Link> link{};
     uint64_t wal_end = 0;
-    uint64_t free_bytes = UINT64_MAX;  // the most since then
-    std::string statements{};          // that should have ended
-    uint64_t tolerated_end = 0;        // of the WAL, while they go on
+    uint64_t free_bytes = UINT64_MAX;  // the most free space since the cancellation
+    std::string statements{};          // the cancelled statements, which should have ended
+    uint64_t tolerated_end = 0;        // how far the WAL may grow while they keep running
   } cancelled_;
   uint64_t stepped_at_ = 0;    // the WAL's end at the latest step of freeing space
   uint64_t checkpointed_ = 0;  // pg_wal has little before this position
-  uint64_t data_bytes_ = 0;    // of the databases, when the WAL ended at `measured_at_`
+  uint64_t data_bytes_ = 0;    // size of the databases when the WAL ended at `measured_at_`
   uint64_t measured_at_ = 0;
-  uint64_t unseen_answer_bytes_ = 0;  // since the WAL sender was last woken
+  uint64_t unseen_answer_bytes_ = 0;  // bytes answered since the WAL sender was last woken
 };
 
 }  // namespace asterism::databases

@@ -7,9 +7,9 @@
 
 namespace asterism::databases {
 
-/// A disk that gives no answer has room: its failure shows in the writes.
+/// Measures the free space. A disk that gives no answer counts as having room: its failure shows in the writes.
 Task<DiskSpace> measure_disk(const ServiceContext& context);
-/// Of the nodes that answer, as it will be when their standbys of that instance have caught up.
+/// Returns the disk space of the nodes that answer, as it will be once their standbys of `instance` have caught up.
 Task<std::vector<DiskSpace>> ask_disks(Member& member, std::vector<NodeId> nodes, uint32_t instance);
 std::string nearly_full_words(const ServiceContext& context, const DiskSpace& disk);
 
@@ -17,8 +17,8 @@ std::string nearly_full_words(const ServiceContext& context, const DiskSpace& di
 Task<Status> await_next_look(Postmaster& server, DiskSpace disk, Duration idle, std::function<uint64_t()> stored_bytes);
 inline constexpr Duration idle_look_pause = 2s;
 
-/// Has a standby remove its old WAL when its disk is pressed. Ends at the promotion, or with
-/// no_space when the server must stop so that it does not crash.
+/// Makes a standby remove its old WAL when its disk is pressed. Ends at the promotion, or with no_space when the server
+/// must stop so that it does not crash.
 Task<Status> watch_standbys_disk(Postmaster& server, const Standby& standby, Catalog& catalog,
                                  std::function<bool()> is_promoted);
 

@@ -12,12 +12,12 @@ class SlotKeeper {
  public:
   SlotKeeper(Postmaster& server, WalReceiver& wal) : server_(server), wal_(wal) {}
 
-  /// The server must have the group's slots. From now on they are saved once a second while there are any.
+  /// Starts saving the slots, once a second while there are any. The server must already have the group's slots.
   Task<Status> start();
   /// Completes when the group has the slots and the WAL that the server has by now.
   Task<Status> save();
-  /// Completes when no failover can drop what that process of a replication connection has sent by now. Errors:
-  /// unauthorized if it poses as the synchronous standby.
+  /// Completes when no failover can drop what the replication connection's process has sent so far. Errors:
+  /// unauthorized if the process poses as the synchronous standby.
   Task<Status> await_sent(uint32_t process_id);
 
  private:
@@ -29,11 +29,11 @@ class SlotKeeper {
 
   Postmaster& server_;
   WalReceiver& wal_;
-  Catalog catalog_{server_};  // not that of the logins, which waits while a database is created
+  Catalog catalog_{server_};  // separate from the logins' catalog, which waits while a database is created
   Semaphore saving_{1};
   bool is_unsettled_ = false;    // another save() is needed, even without stored slots
   std::optional<Bytes> stored_;  // the group's Slots; none: unknown
-  uint64_t requested_xmin_ = 0;  // by the last hold_catalog(), which the server may not have read yet
+  uint64_t requested_xmin_ = 0;  // set by the last hold_catalog(); the server may not have read it yet
 };
 
 }  // namespace asterism::databases

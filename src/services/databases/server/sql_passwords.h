@@ -1,4 +1,4 @@
-// The passwords that roles get by SQL. Each ends when the cluster's user of the role's name is added, changed or
+// The passwords that roles get by SQL. A password ends when the cluster user with the role's name is added, changed or
 // removed. See docs/internals/databases.md#passwords.
 #pragma once
 
@@ -6,25 +6,25 @@
 
 namespace asterism::databases {
 
-/// A cluster without logins ignores such passwords.
+/// Whether passwords set by SQL apply. A cluster without logins ignores them.
 inline bool has_sql_passwords(const ServiceContext& context) { return context.logins != nullptr; }
 
-/// It changes with the user's password, and with its rights to log in and to be a superuser. Empty without such a user.
+/// The fingerprint changes with the user's password, login right and superuser right. Empty if there is no such user.
 std::string fingerprint_of_user(const AccessState& access, std::string_view name);
 
 class SqlPasswords {
  public:
   SqlPasswords(Postmaster& server, Catalog& catalog) : server_(server), catalog_(catalog) {}
 
-  /// That which is in effect for the role. Errors: unavailable.
+  /// Returns the password that is in effect for the role. Errors: unavailable.
   Task<Result<proto::SqlPassword>> find(std::string role);
 
-  // For the primary.
+  // Only the primary calls the methods below.
   /// Whether catch_up() must run before the server gets a statement, which may set a password.
   bool is_behind() const { return has_sql_passwords(context_) && tried_version_ != context_.access.version(); }
   /// Ends the passwords of the users that have changed. After a failure it does nothing until run() tries again.
   Task<void> catch_up();
-  /// Never ends.
+  /// Calls catch_up() periodically, and retries after a failure. Never ends.
   Task<Status> run();
 
  private:
@@ -36,8 +36,8 @@ class SqlPasswords {
   Catalog& catalog_;
   const ServiceContext& context_ = server_.context;
   Semaphore noting_{1};
-  uint64_t tried_version_ = 0;  // of the AccessState
-  bool has_failed_ = false;     // the latest try
+  uint64_t tried_version_ = 0;  // the AccessState's version at the latest try
+  bool has_failed_ = false;     // the latest try has failed
   std::string noted_users_;     // the list_users() that the server has; empty: unknown
 };
 

@@ -13,17 +13,17 @@ class Witness {
   Witness(Postmaster& server, const Standby& standby, Catalog& catalog)
       : server_(server), standby_(standby), catalog_(catalog) {}
 
-  /// The server's folder has data from now on; before, it has no testimony. It is no witness of the base backup that it
-  /// is built from, or that an earlier server in its folder has checked.
+  /// Notes that the server's folder has data; until then the server gives no testimony. The server is no witness of the
+  /// base backup that it is built from, or that an earlier server in its folder has checked.
   void open(uint64_t built_from) { built_from_ = built_from; }
-  /// The folder is cleared.
+  /// Notes that the folder is cleared.
   void close() { built_from_.reset(); }
-  /// The server is no witness of this base backup and later ones, which are its own.
+  /// Notes that this base backup and later ones are the server's own, so it is no witness of them.
   void note_own(uint64_t base) { first_own_ = std::min(first_own_, base); }
-  /// The server must take connections. Ends only with the server.
+  /// Checks base backups as they become due. The server must accept connections. Ends only with the server.
   Task<Status> run();
 
-  /// Has the base backup checked, unless that was done. The primary asks again until there is a verdict.
+  /// Requests a check of the uploaded base backup, unless it was checked. The primary polls until there is a verdict.
   Testimony on_upload(const proto::BaseCheck& check);
   Testimony on_newest() const;
 
@@ -46,7 +46,7 @@ class Witness {
   std::optional<proto::BaseCheck> upload_;
 };
 
-/// Of the replicas' servers that answer, on their newest base backups.
+/// Returns the testimony on the newest base backup from each replica's server that answers.
 Task<std::map<NodeId, Testimony>> hear_servers(Member& member, InstanceGroup& group);
 
 }  // namespace asterism::databases

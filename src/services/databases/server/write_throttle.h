@@ -5,7 +5,7 @@
 
 namespace asterism::databases {
 
-/// Ends only with the server. It costs nothing while the group keeps up.
+/// Runs until the server ends. Throttling costs nothing while the group keeps up.
 Task<Status> throttle_writers(Postmaster& server, const WalReceiver& wal);
 
 }  // namespace asterism::databases

@@ -14,7 +14,7 @@ class DatabaseClients : public simulation::Workload {
     enum Kind : uint8_t { of_primary, of_replica, of_replication };
     Network& network;
     Kind kind = of_primary;
-    std::optional<size_t> node{};  // none: any
+    std::optional<size_t> node{};  // none: any node
     std::optional<Link> link{};
     wire::CancelKey key{};
   };
@@ -24,11 +24,11 @@ class DatabaseClients : public simulation::Workload {
 
   std::unique_ptr<Session> session_of(size_t client, Session::Kind kind);
   Address some_address() { return cluster_.address(cluster_.some_node(random_), "postgresql"); }
-  /// As libpq does.
+  /// Logs in as libpq does.
   Task<Status> log_in(Session& session);
-  /// To a route behind /databases/, at that node or at any.
+  /// Posts to a route under /databases/, at that node or at any node.
   Task<Result<HttpResponse>> post(std::string action, std::string body, std::optional<size_t> node = {});
-  /// Waits for the change's end, so that no backup of the run begins before it.
+  /// Requests a change and waits for its end, so that no backup of the run begins before that.
   Task<void> change(std::string action, std::string body);
 
  private:

@@ -10,7 +10,7 @@
 
 namespace asterism::databases::model {
 
-/// It has one distributed table, in which each account has numbers.
+/// The database has one distributed table, in which each account has numbers.
 inline constexpr const char* sharded_database = "bank";
 
 /// A verb and its arguments, none of which has a comma or a space.
@@ -20,7 +20,7 @@ std::string effects_text(const std::vector<Effect>& effects);
 /// Views see the accounts as the table `numbers`, which has this value for each number of an account.
 inline constexpr uint64_t accounts_max = 100;
 inline uint64_t followed_value(uint64_t account, uint64_t number) { return number * accounts_max + account; }
-/// What test_decoding prints for the effects of one commit. `earlier`: all effects of the database, for a prepared one.
+/// Returns test_decoding's lines for one commit's effects. `earlier`: all effects of the database, for COMMIT PREPARED.
 std::vector<std::string> decoded_effects(std::string_view effects, std::string_view earlier);
 
 struct ShardData {
@@ -36,13 +36,13 @@ struct ShardData {
   std::set<Row> rows, split_log;
   bool captures = false;
   std::map<std::string, Split> splits;                  // by id
-  std::vector<std::string> decisions;                   // their nonces; empty where one was deleted
+  std::vector<std::string> decisions;                   // the decisions' nonces; empty where one was deleted
   std::map<std::string, std::vector<Effect>> prepared;  // by name; with an effect `lock` for each lock
 
   bool owns(const std::string& account) const;
-  /// A split gives it to the new shard.
+  /// Whether a split gives the account to the new shard.
   bool moves(const std::string& account) const;
-  /// `text`: all effects of the database.
+  /// Applies the effects that are new in `text`, which has all effects of the database.
   void catch_up(const std::string& text);
 
  private:
@@ -51,13 +51,13 @@ struct ShardData {
   std::string applied_;
 };
 
-/// One that has not ended, with its effects so far.
+/// An open transaction, with its effects so far.
 struct ShardTransaction {
   uint64_t id = 0;  // 0 until it has written
   std::vector<Effect> effects{};
 };
 
-/// Of a server.
+/// A server's in-memory state of its shard.
 struct ShardMemory {
   ShardData data;
   std::vector<const ShardTransaction*> transactions;

@@ -8,15 +8,15 @@ namespace asterism::databases::model {
 
 class ShardSession {
  public:
-  /// The references must outlive it.
+  /// The references must outlive the session.
   ShardSession(Server& server, Backend& backend, Link& link) : server_(server), backend_(backend), link_(link) {}
   ~ShardSession() { end_transaction(); }
 
-  /// False if the text is about something else. Errors end the session.
+  /// Answers the SQL, or returns false if it is not about shards. Errors end the session.
   Task<Result<bool>> answer(std::string text);
 
  private:
-  // Errors of these: as execute().
+  // A Step fails with the same errors as execute().
   using Step = Task<Status> (ShardSession::*)(std::string);
   static Step step_for(std::string_view statement);
 
@@ -28,7 +28,7 @@ class ShardSession {
   Task<Status> store(std::vector<Effect> effects);
   void end_transaction();
 
-  // Of transactions.
+  // Statements that control transactions.
   Task<Status> nothing(std::string statement);
   Task<Status> begin(std::string statement);
   Task<Status> commit(std::string statement);
@@ -37,20 +37,20 @@ class ShardSession {
   Task<Status> end_prepared(std::string statement);
   Task<Status> show_id(std::string statement);
   Task<Status> limit_waits(std::string statement);
-  // Of clients and routers.
+  // Statements of clients and routers.
   Task<Status> install(std::string statement);
   Task<Status> show_version(std::string statement);
   Task<Status> update(std::string statement);
   Task<Status> select(std::string statement);
   Task<Status> decide(std::string statement);
   Task<Status> lock_decisions(std::string statement);
-  // Of views.
+  // Statements of views.
   Task<Status> list_shards(std::string statement);
-  // Of resolvers.
+  // Statements of resolvers.
   Task<Status> list_prepared(std::string statement);
   Task<Status> show_outcome(std::string statement);
   Task<Status> forget_decisions(std::string statement);
-  // Of splits.
+  // Statements of splits.
   Task<Status> claim(std::string statement);
   Task<Status> change_source(std::string statement);
   Task<Status> announce_move(std::string statement);

@@ -21,7 +21,7 @@ struct SlotState {
 
   /// Errors: unsupported.
   static Result<SlotState> decode(BytesView file);
-  /// Without a checksum, for tests and the model.
+  /// Encodes the file without a checksum, for tests and the model.
   Bytes encode() const;
 };
 
@@ -31,12 +31,12 @@ uint64_t widen_transaction_id(uint32_t id, uint64_t near);
 /// The slots of a primary, from its answer to read_slots.sql.
 struct SlotReading {
   Slots slots;
-  /// False if a slot is being created, or has advanced during the query. `slots` lacks it.
+  /// False if `slots` lacks a slot, because that slot is being created or has advanced during the query.
   bool has_all = true;
-  bool has_torn_slot = false;  // the latter: only another reading may be stored
+  bool has_torn_slot = false;  // a slot advanced during the query: this reading must not be stored
   // Transaction ids; 0: none. Vacuum spares the rows of the catalog that were deleted from these on.
-  uint64_t needed_xmin = 0;  // by `slots`
-  uint64_t held_xmin = 0;    // by the node's own slot, since before `slots` were read
+  uint64_t needed_xmin = 0;  // needed by `slots`
+  uint64_t held_xmin = 0;    // held by the node's own slot, since before `slots` were read
   uint64_t flushed = 0;      // the end of the WAL, after `slots` were read
 
   /// Errors: invalid_argument, unsupported.
@@ -44,13 +44,13 @@ struct SlotReading {
 };
 
 inline bool is_lost(const Slot& slot) { return slot.restart() == 0; }
-/// Null if there is none.
+/// Returns null if there is no such slot.
 const Slot* find_slot(const Slots& slots, std::string_view name);
 /// Whether a standby's copy becomes the stored slot by advancing.
 bool can_advance_to(const Slot& copy, const Slot& stored);
-/// Whether it serves a subscriber's first copy of a table, and ends with that.
+/// Whether the slot serves a subscriber's first copy of a table, and ends with that copy.
 bool is_short_lived(const Slot& slot);
-/// Where the segment begins from which the slots need the WAL. 0: they need none.
+/// Returns the start of the first WAL segment that the slots need, or 0 if they need none.
 uint64_t first_needed_segment(const Slots& slots, uint64_t segment_bytes);
 
 }  // namespace asterism::databases

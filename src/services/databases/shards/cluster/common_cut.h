@@ -14,11 +14,11 @@ struct ShardCut {
 
   std::string text() const;
   static std::optional<ShardCut> parse(std::string_view text);
-  /// The instance as it was then. Errors: wrong_epoch, after a failover or where its history has gone.
+  /// Returns the instance as it was at the cut. Errors: wrong_epoch, after a failover or if that history is gone.
   Result<Instance> of(Instance later) const;
 };
 
-/// Commits across shards wait meanwhile, so the caller limits the time.
+/// Finds a cut of all shards. Commits across shards wait meanwhile, so the caller must limit the time.
 Task<Result<std::vector<ShardCut>>> find_common_cut(Executor& executor, Groups& groups, Sessions& sessions,
                                                     std::vector<Directory::Entry> shards);
 

@@ -1,4 +1,4 @@
-// Takes the connections of a server's postgres_fdw to the node that routes its session.
+// Relays the connections of a server's postgres_fdw to the node that routes the client's session.
 #pragma once
 
 #include "services/databases/proxy/sessions.h"
@@ -12,7 +12,7 @@ class GatherSockets {
 
   GatherSockets(const ServiceContext& context, Tunnels& tunnels, Connect connect);
   void stop();
-  /// From now on, and until the instance's next server needs the socket.
+  /// Listens on the server's gather socket, until the instance's next server needs that socket.
   Status listen_for(const std::shared_ptr<ServerRun>& run);
 
  private:

@@ -5,19 +5,19 @@
 
 namespace asterism::databases::shards {
 
-/// Its links end with it.
+/// The links end when this object is destroyed.
 class NodeSessions {
  public:
-  /// The references must outlive it.
+  /// The references must outlive this object.
   NodeSessions(Executor& executor, Groups& groups, Sessions& sessions)
       : groups_(groups), sessions_(sessions), relaying_(executor) {}
 
-  /// In the shard's database. Values are printed and read in one way, whatever its owner has chosen. `node` gets the
-  /// primary's.
+  /// Logs in to the shard's database. Values are printed and read in one format, whatever the database's owner has set.
+  /// `node` receives the primary's node.
   Task<Result<std::unique_ptr<Link>>> log_in(Directory::Entry shard, NodeId* node = nullptr) {
     return open(std::move(shard), node, false);
   }
-  /// Its answers wait until the instance's group has the replication slots that it has changed.
+  /// Like log_in(), but answers wait until the instance's group has stored the session's changes to replication slots.
   Task<Result<std::unique_ptr<Link>>> log_in_for_slots(Directory::Entry shard) {
     return open(std::move(shard), nullptr, true);
   }

@@ -9,7 +9,7 @@ namespace asterism::databases::shards {
 
 class Router final : public ShardRouter {
  public:
-  /// The references must outlive it, and the gateway's sessions must end before it.
+  /// The references must outlive the router, and the gateway's sessions must end before it does.
   Router(const ServiceContext& context, Groups& groups, Servers& servers, Sessions& sessions, Gateway& gateway);
   ~Router() { gateway_.stop(); }
   void stop();

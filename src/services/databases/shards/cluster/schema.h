@@ -6,7 +6,7 @@
 
 namespace asterism::databases::shards {
 
-/// For the node's superuser, in the new database. It may run twice.
+/// Returns the script that installs the schema. The node's superuser runs it in the new database. It may run twice.
 std::string schema_script(const std::vector<Directory::Entry>& shards, size_t own);
 
 }  // namespace asterism::databases::shards

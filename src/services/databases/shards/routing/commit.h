@@ -9,9 +9,9 @@ namespace asterism::databases::shards {
 
 /// The name of a prepared transaction says whose commit decides it.
 struct PreparedName {
-  size_t decider = 0;        // a shard
-  uint64_t transaction = 0;  // its id there
-  uint64_t nonce = 0;        // since a failover may give that id to another; below 2^63
+  size_t decider = 0;        // the shard whose commit decides
+  uint64_t transaction = 0;  // the transaction's id on that shard
+  uint64_t nonce = 0;        // needed because a failover may reuse that id; below 2^63
 
   std::string text() const;
   static std::optional<PreparedName> parse(std::string_view text);
@@ -22,20 +22,21 @@ class Commit {
   struct Order {
     size_t shard = 0;
     std::string sql;
-    /// The outcome is decided. If the session cannot carry this out, the node's superuser must.
+    /// Whether the order ends a prepared transaction, whose outcome is decided. If the session cannot run the order,
+    /// the node's superuser must.
     bool ends_prepared = false;
   };
-  /// The last value that an order has yielded. Errors: SQL's; any other if the session with the shard has ended.
+  /// The last value that an order has returned. Errors: an SQL error; any other means that the shard's session ended.
   using Answer = Result<std::string>;
 
-  /// `shards`: those on which the transaction has begun. The earliest that has written decides.
+  /// `shards`: the shards on which the transaction has begun. The first of them that has written decides.
   Commit(std::vector<size_t> shards, uint64_t nonce, const Defects& defects = {});
 
-  /// To be carried out side by side. None: the commit has ended.
+  /// Returns the orders to run next, in parallel. Empty once the commit has ended.
   const std::vector<Order>& orders() const { return orders_; }
-  /// One for each order.
+  /// Advances the commit, given one answer for each order.
   void take(const std::vector<Answer>& answers);
-  /// Once it has ended. After an error of SQL it is rolled back; after another one the outcome may be unknown.
+  /// Valid once the commit has ended. An SQL error means a rollback; after another error the outcome may be unknown.
   const Status& outcome() const { return outcome_; }
 
  private:
@@ -49,8 +50,8 @@ class Commit {
   const bool skips_prepare_;
   Step step_ = Step::ask;
   PreparedName name_;
-  std::vector<size_t> followers_;  // that have written, and do not decide
-  std::vector<size_t> prepared_;   // those of them that may have prepared
+  std::vector<size_t> followers_;  // the shards that have written, except the decider
+  std::vector<size_t> prepared_;   // the followers that may have prepared
   std::vector<Order> orders_;
   Status outcome_;
 };

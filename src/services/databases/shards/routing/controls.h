@@ -1,4 +1,4 @@
-// The statements that control a session, and what of them a shard must hear when the session comes to it. Pure.
+// The statements that control a session, and which of them to replay on a shard when the session reaches it. Pure.
 #pragma once
 
 #include "services/databases/shards/routing/key_terms.h"
@@ -24,25 +24,25 @@ Control control_of(const Statement& statement);
 
 /// A statement that each shard of the session runs.
 struct Replayed {
-  Bytes request;            // up to and with its Query or Sync
-  std::string setting{};    // a later one with the same takes its place; empty: it ends with the transaction
-  std::string savepoint{};  // that it declares
-  uint64_t number = 0;      // rises within the session's
+  Bytes request;            // the messages up to and including the Query or Sync
+  std::string setting{};    // a later entry for this setting replaces it; empty: ends with the transaction
+  std::string savepoint{};  // the savepoint that the statement declares
+  uint64_t number = 0;      // increases along ReplayLog::of_session()
 };
-/// For Control::setting. Errors: a refusal.
+/// Returns the entry to replay for a statement of Control::setting. Errors: a refusal().
 Result<Replayed> replayed_setting(const Statement& statement, const Arguments& arguments);
 
 class ReplayLog {
  public:
   static constexpr size_t entries_max = 10'000, bytes_max = 16 << 20;
 
-  /// Those that are committed.
+  /// Returns the committed entries.
   const std::vector<Replayed>& of_session() const { return session_; }
-  /// Those behind BEGIN.
+  /// Returns the entries of the open transaction.
   const std::vector<Replayed>& of_transaction() const { return transaction_; }
   bool has_savepoint() const;
 
-  // Errors: SQL's.
+  // The methods below fail with SQL errors.
   Status check_room(const Replayed& entry) const;
   void add(Replayed entry);
   Status release(std::string_view savepoint);

@@ -8,10 +8,10 @@
 namespace asterism::databases::shards {
 
 struct CopyFormat : postgres_sql::CopyDialect {
-  size_t key_place = 0;  // among a row's fields
+  size_t key_place = 0;  // the key's index among a row's fields
   KeyKind key_kind = KeyKind::integer;
 
-  /// The servers check the options. Errors: a refusal.
+  /// Reads the format from the statement's options, which the servers validate. Errors: a refusal().
   static Result<CopyFormat> of(const Statement& copy, const Table& table);
 };
 
@@ -20,16 +20,16 @@ class CopyRows {
  public:
   static constexpr size_t row_bytes_max = 64 << 20;
 
-  /// The map must outlive it.
+  /// The map must outlive this object.
   CopyRows(CopyFormat format, const ShardMap& map)
       : parts(map.size()), format_(std::move(format)), map_(map), reader_(format_) {}
 
-  /// The data may be cut anywhere. Errors: SQL's.
+  /// Appends the complete rows to `parts`. The data may be split anywhere. Fails with SQL errors.
   Status add(BytesView data);
-  /// The last row needs no line end.
+  /// Ends the data. The last row needs no line end.
   void finish();
 
-  /// What each shard is to get. The caller empties them.
+  /// The data to send to each shard. The caller empties the parts.
   std::vector<Bytes> parts;
 
  private:

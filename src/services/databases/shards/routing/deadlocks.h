@@ -1,4 +1,4 @@
-// Finds the circles of waits that no single server sees. Pure.
+// Finds the cycles of lock waits that no single server sees. Pure.
 #pragma once
 
 #include <cstdint>
@@ -17,8 +17,8 @@ struct LockWait {
   Process waiter, holder;
 };
 
-/// `transactions`: the id of that which a process works for, if it spans shards. Yields those to be cancelled: each has
-/// the highest id in a circle, so all nodes choose alike.
+/// Returns the ids of the transactions to cancel: each is the highest id in a cycle, so all nodes choose alike.
+/// `transactions` maps a process to the id of its transaction, if that spans shards.
 std::set<uint64_t> find_victims(const std::vector<LockWait>& waits, const std::map<Process, uint64_t>& transactions);
 
 }  // namespace asterism::databases::shards

@@ -9,22 +9,22 @@ namespace asterism::databases::shards {
 struct Piece {
   size_t shard = 0;
   std::string text{};
-  std::vector<size_t> parameters{};  // for each of its own, the index of the client's
+  std::vector<size_t> parameters{};  // for each of the piece's parameters, its index among the client's
 };
 
-/// The server could not infer the type of a parameter that a piece lacks, so each piece numbers its own. `given`: the
-/// number of the client's.
+/// Returns a piece with its parameters renumbered, because the server could not infer the type of a parameter that the
+/// piece lacks. `given`: the number of the client's parameters.
 Piece with_own_parameters(size_t shard, std::string_view text, size_t given);
 
 class InsertRows {
  public:
-  /// It refers to the statement's text and to the table. None: the INSERT has another form.
+  /// Returns none if the INSERT has another form. The result refers to the statement's text and to the table.
   static std::optional<InsertRows> of(const Statement& statement, Node insert, const Table& table);
 
-  /// A query with a row for each key that is a default or an expression, so that it is evaluated once. None without
-  /// such a key.
+  /// Returns a query with a row for each key that is a default or an expression, so that the key is evaluated once.
+  /// Returns none if there is no such key.
   std::optional<Piece> key_query(const Arguments& arguments) const;
-  /// `keys`: the values of that query. With RETURNING, the pieces keep the order of the rows. Errors: SQL's.
+  /// `keys`: the values from key_query(). With RETURNING, the pieces keep the order of the rows. Fails with SQL errors.
   Result<std::vector<Piece>> divide(const Arguments& arguments, std::span<const std::optional<std::string>> keys,
                                     const ShardMap& map) const;
   bool returns_rows() const { return returns_rows_; }
@@ -40,7 +40,7 @@ class InsertRows {
   void write_head(std::string_view text, size_t columns_end, size_t values_at, size_t width, Node insert);
 
   const Table* table_ = nullptr;
-  std::string head_;  // up to VALUES, and with the key among its columns
+  std::string head_;  // the statement up to VALUES, with the key among its columns
   std::vector<Row> rows_;
   std::string_view tail_;
   bool adds_key_ = false;

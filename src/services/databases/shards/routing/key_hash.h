@@ -9,13 +9,13 @@ namespace asterism::databases::shards {
 
 enum class KeyKind : uint8_t { integer, text, uuid };
 
-/// That of NULL is 0.
+/// The hash of NULL is 0.
 using KeyHash = uint64_t;
 
-// None: the bytes are no value of that kind, or one in an unusual spelling.
+// Both functions return none if the bytes are not a value of that kind, or have an unusual spelling.
 std::optional<KeyHash> hash_of_text(KeyKind kind, std::string_view text);
 std::optional<KeyHash> hash_of_binary(KeyKind kind, BytesView value);
-/// For people. The value has a hash.
+/// Formats a binary value for display. hash_of_binary() must accept the value.
 std::string text_of_binary(KeyKind kind, BytesView value);
 
 /// Whether values of the type with this OID or name compare as keys of that kind do.

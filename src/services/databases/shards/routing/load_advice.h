@@ -10,14 +10,14 @@ struct ShardLoad {
   uint64_t bytes = 0;
   double statements_per_s = 0;
   std::string hot_key{};  // UTF-8
-  double hot_share = 0;   // of the shard's statements; 0: no key stands out
+  double hot_share = 0;   // the hot key's share of the statements; 0: no key stands out
 };
 
-/// `shards` has the names, and gets the rest from what the nodes have reported.
+/// Adds the loads that the nodes have reported to `shards`, which must have the instances' names.
 void add_up_loads(const std::vector<proto::ShardLoads>& of_nodes, std::vector<ShardLoad>& shards);
-/// That with the most statements, or among idle ones the largest. There is at least one.
+/// Returns the index of the shard with the most statements, or of the largest if all are idle. There must be a shard.
 size_t busiest_of(const std::vector<ShardLoad>& shards);
-/// Empty while the shards are even. It names no key.
+/// Returns advice for the operator, or "" while the shards are balanced. The advice names no key.
 std::string advice_for(std::string_view database, const std::vector<ShardLoad>& shards);
 
 }  // namespace asterism::databases::shards

@@ -6,8 +6,8 @@
 
 namespace asterism::databases::shards {
 
-/// `candidates`: for each shard the nodes with one of its servers, the present primary first. Yields a node for each,
-/// so that the busiest node has as few as can be.
+/// Returns a node for each shard, so that the busiest node has as few primaries as possible. `candidates`: for each
+/// shard, the nodes that run one of its servers, the current primary first.
 std::vector<uint32_t> choose_primaries(const std::vector<std::vector<uint32_t>>& candidates);
 
 }  // namespace asterism::databases::shards

@@ -22,7 +22,7 @@ Result<Request> decode_request(BytesView body) {
   return request;
 }
 
-/// "UPDATE 2" and "UPDATE 3" give "UPDATE 5". The first may be empty.
+/// Adds two command tags: "UPDATE 2" and "UPDATE 3" give "UPDATE 5". `first` may be empty.
 std::string sum_of_tags(std::string_view first, std::string_view second);
 
 }  // namespace asterism::databases::shards

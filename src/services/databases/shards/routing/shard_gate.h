@@ -15,7 +15,7 @@ using ShardSet = std::bitset<shards_max>;
 
 class ShardGate {
  public:
-  /// A transaction that is older is not waited for.
+  /// A split's hold does not wait for a transaction that is older than this.
   static constexpr Duration long_transaction = 1s;
 
   /// The shards to which a session's transaction has been routed.
@@ -28,7 +28,7 @@ class ShardGate {
     if (wanted.none()) return true;
     return !(is_draining_ && use.shards.none()) && (wanted & ~use.shards & closed_).none();
   }
-  /// The use stays in place until leave().
+  /// `use` must stay at its address until leave().
   void enter(Use& use, ShardSet wanted, Instant now) {
     if (use.shards.none() && wanted.any()) {
       use.since = now;
@@ -55,7 +55,7 @@ class ShardGate {
   bool has_short_transaction(Instant now) const {
     return std::ranges::any_of(uses_, [&](const Use* use) { return now - use->since < long_transaction; });
   }
-  /// Of a transaction that has begun by then.
+  /// Whether the shard is in use by a transaction that began no later than `begun_by`.
   bool is_used(size_t shard, Instant begun_by = Instant::never()) const {
     return std::ranges::any_of(uses_, [&](const Use* use) { return use->shards[shard] && use->since <= begun_by; });
   }

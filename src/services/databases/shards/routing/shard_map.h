@@ -8,13 +8,13 @@
 
 namespace asterism::databases::shards {
 
-/// Each hash leaves the remainder of exactly one shard.
+/// For each hash, exactly one shard has hash % modulus == remainder.
 struct ShardMap {
   struct Shard {
     std::string instance{};
     uint64_t modulus = 1, remainder = 0;
   };
-  /// By their positions. A split adds one at the end.
+  /// The shards by position. A split appends one.
   std::vector<Shard> shards{};
 
   size_t size() const { return shards.size(); }

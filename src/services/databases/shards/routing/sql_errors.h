@@ -22,7 +22,8 @@ inline Bytes report_body(std::string_view severity, std::string_view sql_state, 
   return body + '\0';
 }
 
-/// Its message is the body of the ErrorResponse. So is that of an error with another code, which ends the session.
+/// Returns an SQL error whose message is the body of the ErrorResponse. An error with another code has such a message
+/// too, but ends the session.
 inline std::unexpected<Error> server_error(BytesView body) {
   return fail(Error(ErrorCode::invalid_argument, Bytes(body)));
 }

@@ -7,7 +7,7 @@
 
 namespace asterism::databases::shards {
 
-/// Of the text of a Query or a Parse.
+/// The size limit for the text of a Query or a Parse.
 inline constexpr size_t sql_bytes_max = 4 << 20;
 
 using postgres_sql::is_keyword;
@@ -15,7 +15,7 @@ using postgres_sql::Node;
 using postgres_sql::Tokens;
 using Statement = postgres_sql::ParsedStatement;
 
-/// Yields at least one. Errors: SQL's.
+/// Returns at least one statement, which may be empty. Fails with SQL errors.
 Result<std::vector<Statement>> parse_statements(std::string text);
 
 }  // namespace asterism::databases::shards

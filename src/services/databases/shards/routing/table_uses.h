@@ -7,10 +7,10 @@
 namespace asterism::databases::shards {
 
 struct TableUse {
-  const Table* table = nullptr;  // null: a local one
+  const Table* table = nullptr;  // null: a local table
   Node name;                     // the RangeVar
   bool is_written = false;
-  // Of a distributed table. Both say that its other rows can be left out without changing the statement's effect.
+  // For a distributed table, both fields say which rows can be left out without changing the statement's effect.
   std::vector<KeyTerm> keys{};    // only rows with one of these keys matter; empty: unknown
   bool lies_with_target = false;  // only rows with the key of the updated or deleted row matter
 
@@ -19,17 +19,17 @@ struct TableUse {
 
 struct TableUses {
   std::vector<TableUse> tables;
-  std::set<std::string_view> functions;  // that it calls, without their schemas
+  std::set<std::string_view> functions;  // the called functions, without their schemas
   bool locks_rows = false;
 };
 
 /// `query`: a SELECT, INSERT, UPDATE, DELETE or MERGE. Errors: those of Layout::find().
 Result<TableUses> find_table_uses(Node query, const Layout& layout);
 
-/// For each row of an INSERT's VALUES, or for the list of its SELECT, the expression of the key. An absent one stands
-/// for the default. No rows: the statement has another form.
+/// Returns the key's expression for each row of an INSERT's VALUES, or for the list of its SELECT. An absent node
+/// stands for the default. Returns no rows if the statement has another form.
 std::vector<Node> inserted_keys(Node insert, const Table& table);
-/// Of the key among the INSERT's columns; their number if it is left out.
+/// Returns the key's index among the INSERT's columns, or the number of columns if the key is left out.
 size_t inserted_key_place(Node insert, const Table& table);
 
 }  // namespace asterism::databases::shards

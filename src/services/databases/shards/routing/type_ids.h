@@ -10,12 +10,12 @@ namespace asterism::databases::shards {
 class TypeIds {
  public:
   TypeIds() = default;
-  /// Both are lists of pg_shards.types(): on each line an OID and a name.
+  /// Both arguments are results of pg_shards.types(): on each line an OID and a name.
   TypeIds(std::string_view of_first, std::string_view of_shard);
 
   bool are_same() const { return to_first_.empty(); }
   std::vector<uint32_t> for_shard(std::vector<uint32_t> types) const;
-  /// The body of the shard's RowDescription.
+  /// Returns the body of the shard's RowDescription with the first shard's OIDs.
   Bytes for_client(BytesView description) const;
 
  private:

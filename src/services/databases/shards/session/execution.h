@@ -9,24 +9,24 @@ namespace asterism::databases::shards {
 struct PreparedStatement {
   explicit PreparedStatement(Statement parsed) : statement(std::move(parsed)), control(control_of(statement)) {}
 
-  /// A limit on the rows means nothing for another statement.
+  /// Whether the statement may return rows. Otherwise a row limit has no meaning.
   bool may_return_rows() const;
 
   const Statement statement;
   const Control control;
-  uint64_t id = 0;                     // under which the servers keep it; 0: they do not
-  std::vector<uint32_t> types{};       // as the client has given them
-  std::vector<uint32_t> inferred{};    // the same, or else as a server has described them
-  ShardedDatabase::LayoutView layout;  // to which the plan refers
-  uint64_t temporary_changes = 0;      // of the session, when the plan was made
+  uint64_t id = 0;                     // the id under which the servers keep the statement; 0: they do not
+  std::vector<uint32_t> types{};       // the parameters' types, as the client has given them
+  std::vector<uint32_t> inferred{};    // the same types, or else as a server has described them
+  ShardedDatabase::LayoutView layout;  // the layout that the plan refers to
+  uint64_t temporary_changes = 0;      // the session's count of such changes when the plan was made
   Plan plan;
   size_t kept_bytes = 0;
 };
 
 /// Where the rest of a portal's or a cursor's rows is.
 struct RowSource {
-  size_t shard = 0;           // or the gatherer
-  uint64_t writes = 0;        // of the transaction before it
+  size_t shard = 0;           // a shard or the gatherer
+  uint64_t writes = 0;        // the transaction's writes before the read began
   bool has_all_rows = false;  // the gatherer needs no shard any more
 };
 
@@ -36,8 +36,8 @@ struct Call {
   const BindRequest* bind = nullptr;  // null in the simple protocol
   bool describes = false;             // the client awaits a description of the rows
   uint32_t rows_max = 0;
-  std::string_view portal{};  // its name on the server
-  bool is_last = false;       // of the client's request
+  std::string_view portal{};  // the portal's name on the server
+  bool is_last = false;       // the last statement of the client's request
 
   Arguments arguments() const;
 };
@@ -51,23 +51,23 @@ struct Outcome {
 /// Rows, descriptions and notices go to the client. Errors are those of sql_errors.h.
 class Execution {
  public:
-  /// The references must outlive it.
+  /// The references must outlive this object.
   Execution(SessionShards& shards, Gathering& gathering, MessagePipe& client)
       : shards_(shards), gathering_(gathering), client_(client) {}
 
-  /// For a statement that is no Control.
+  /// Routes and runs a statement that does not control the session.
   Task<Result<Outcome>> run(const Call& call);
-  /// Runs it unchanged on that shard or on the gatherer.
+  /// Runs the statement unchanged on that shard or on the gatherer.
   Task<Result<Outcome>> run_at(RowSource source, const Call& call);
-  /// Goes on with a suspended portal.
+  /// Resumes a suspended portal.
   Task<Result<Outcome>> resume(RowSource source, ExecuteRequest request);
-  /// Has a server parse the statement. `shown`: the types of the answers to a Describe that the client gets; a portal
-  /// is described if the call has a Bind. Only the first shard has the temporary tables, and the ids of types that the
-  /// client knows.
+  /// Has a server parse the statement. `shown`: the message types of the answers to a Describe that the client gets; a
+  /// portal is described if the call has a Bind. Only the first shard has the temporary tables, and the ids of types
+  /// that the client knows.
   Task<Status> check(const Call& call, std::string_view shown, size_t shard = 0);
-  /// Of DECLARE.
+  /// Describes to the client a cursor that DECLARE has created.
   Task<Status> describe_cursor(std::string_view name, size_t shard);
-  /// Lets the servers forget it.
+  /// Queues a Close of the statement for each server that has prepared it.
   void close(const PreparedStatement& prepared);
   void forget_temporary_names() { temporary_.clear(); }
 

@@ -6,7 +6,7 @@
 
 namespace asterism::databases::shards {
 
-/// Between these two, a server prints values so that another reads them back unchanged.
+/// Between these two texts, a server prints values so that another server reads them back unchanged.
 inline constexpr std::string_view begin_exact_output =
     "SAVEPOINT asterism_exact; SET LOCAL DateStyle = ISO; SET LOCAL IntervalStyle = postgres; SET LOCAL "
     "extra_float_digits = 3";
@@ -14,13 +14,13 @@ inline constexpr std::string_view end_exact_output = "ROLLBACK TO asterism_exact
 
 class Gathering {
  public:
-  /// The references must outlive it.
+  /// The references must outlive this object.
   Gathering(SessionShards& shards, WaitQueue& arrived)
       : shards_(shards), arrived_(arrived), connections_(shards.database.context.executor) {}
 
-  /// Errors: overloaded; not_found.
+  /// Serves a connection of postgres_fdw to that shard. Errors: overloaded; not_found.
   Status connect(std::shared_ptr<Stream> stream, size_t shard);
-  /// Waits for the gatherer's queued batches, and lends it the other links meanwhile. They must be open.
+  /// Waits for the gatherer's queued batches, and lends it the other links meanwhile. Those links must be open.
   Task<Result<Reply>> finish();
 
  private:
@@ -32,7 +32,7 @@ class Gathering {
   WaitQueue& arrived_;
   bool is_lending_ = false;
   Semaphore using_links_{1};
-  Status lost_;  // a link, while it was lent
+  Status lost_;  // the error of a link that was lost while it was lent
   TaskGroup connections_;
 };
 

@@ -8,7 +8,7 @@
 
 namespace asterism::databases::shards {
 
-/// It reads ahead, so that a session can wait for several streams at once. Errors end the session.
+/// The pipe reads ahead, so that a session can wait for several streams at once. Errors end the session.
 class MessagePipe {
  public:
   static constexpr size_t body_bytes_max = 64 << 20;
@@ -19,17 +19,17 @@ class MessagePipe {
   void start(std::shared_ptr<Stream> stream, Bytes first = {});
 
   // A message is valid until the next co_await.
-  /// None until it is whole. An error once no further one can come.
+  /// Returns the next message, or none until it is complete. Fails once no further message can come.
   Result<std::optional<wire::Message>> peek() const;
   void drop(const wire::Message& message);
-  /// Waits for peek(), and flushes before it waits.
+  /// Waits until peek() has a message, and flushes before it waits.
   Task<Result<wire::Message>> await();
   bool has_ended() const { return has_ended_; }
   BytesView unread() const { return BytesView(in_).substr(taken_); }
 
   void add(char type, BytesView body = {}) { wire::append_message(out, type, body); }
   bool is_full() const { return stream_ && out.size() >= flush_bytes; }
-  /// One task at a time. Before start() it does nothing.
+  /// Writes `out` to the stream. Only one task may call it at a time. Does nothing before start().
   Task<Status> flush();
 
   Bytes out;

@@ -7,29 +7,29 @@ namespace asterism::databases::shards {
 
 class RoutedSession {
  public:
-  /// Of the prepared statements and portals together.
+  /// The limits on the prepared statements and portals together.
   static constexpr size_t kept_max = 20'000, kept_bytes_max = 128 << 20;
 
   RoutedSession(std::shared_ptr<ShardedDatabase> database, const Sessions::Client& client, bool is_for_replicas);
 
-  /// As Sessions::relay().
+  /// Serves the client, with the contract of Sessions::relay().
   Task<Status> serve(Sessions::Client& client);
 
   SessionShards& shards() { return shards_; }
   Gathering& gathering() { return gathering_; }
-  /// When the request began that it works on.
+  /// Returns when the current request began, or none if the session is idle.
   std::optional<Instant> busy_since() const { return busy_since_; }
-  /// Its statement fails with deadlock_detected.
+  /// Cancels the session's statement, which fails with deadlock_detected.
   Task<void> end_deadlock();
 
  private:
   struct Portal {
     std::shared_ptr<PreparedStatement> prepared;
-    Bytes bind;  // the message's body
+    Bytes bind;  // the Bind message's body
     size_t kept_bytes = 0;
-    std::string name_on_server{};       // of one that may be suspended
-    std::optional<RowSource> source{};  // likewise, once it has run
-    std::optional<std::string> tag{};   // once it has run
+    std::string name_on_server{};       // set if the portal may be suspended
+    std::optional<RowSource> source{};  // set once such a portal has run
+    std::optional<std::string> tag{};   // set once the portal has run
   };
 
   Task<Status> introduce_user();
@@ -66,11 +66,11 @@ class RoutedSession {
   std::map<std::string, std::shared_ptr<PreparedStatement>, std::less<>> statements_;
   std::map<std::string, Portal, std::less<>> portals_;
   size_t kept_bytes_ = 0;
-  uint64_t last_id_ = 0;           // of statements and portals on the servers
+  uint64_t last_id_ = 0;           // the last id given to a statement or portal on the servers
   bool describes_next_ = false;    // the next request is the Execute of a portal that is to be described
   bool skips_until_sync_ = false;  // after an error
   bool is_deadlocked_ = false;
-  uint64_t steps_ = 0;  // requests and statements
+  uint64_t steps_ = 0;  // counts requests and statements
   std::optional<Instant> busy_since_;
 };
 

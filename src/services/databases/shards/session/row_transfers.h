@@ -9,18 +9,19 @@ namespace asterism::databases::shards {
 
 std::vector<size_t> all_shards(const SessionShards& shards);
 
-/// The servers of `copying` await the data of a COPY. Without `rows`, that is one, and it gets all. Yields the tag.
+/// Passes the client's COPY data to the shards in `copying`, which await it, and returns the command tag. Without
+/// `rows`, `copying` has one shard, which gets all data.
 Task<Result<std::string>> pass_copy_data(MessagePipe& client, SessionShards& shards, std::vector<size_t> copying,
                                          CopyRows* rows);
-/// Ends the COPY of those servers, and yields the cause.
+/// Aborts the COPY on those shards, and returns `cause` as the error.
 Task<Status> give_up_copy(SessionShards& shards, std::vector<size_t> copying, Error cause);
 
-// All links are open, and there is a transaction.
-/// Those that the first shard has captured.
+// For the functions below, all links must be open, and there must be a transaction.
+/// Repeats on the other shards the changes to reference tables that the first shard has captured.
 Task<Status> repeat_reference_changes(SessionShards& shards);
-/// Of the tables that the last statement has distributed.
+/// Moves the rows of the tables that the last statement has distributed or undistributed.
 Task<Status> distribute_rows(SessionShards& shards);
-/// Of those that the transaction has altered. A volatile default gives each server other values.
+/// Fails if a reference table that the transaction altered differs between shards, as after a volatile default.
 Task<Status> compare_reference_tables(SessionShards& shards);
 
 }  // namespace asterism::databases::shards

@@ -9,15 +9,15 @@ class SessionControl {
  public:
   static constexpr size_t cursors_max = 10'000;
 
-  /// The references must outlive it.
+  /// The references must outlive this object.
   SessionControl(SessionShards& shards, Execution& execution, MessagePipe& client)
       : shards_(shards), execution_(execution), client_(client) {}
 
-  /// Takes any statement. Errors are those of sql_errors.h.
+  /// Runs a statement of any kind. Errors are those of sql_errors.h.
   Task<Result<Outcome>> run(const Call& call);
-  /// Errors: SQL's, for a statement that a failed transaction does not take.
+  /// Fails with an SQL error if the transaction has failed and does not accept such a statement.
   Status check_phase(Control control) const;
-  /// Of a cursor of DECLARE. For any other name the first shard, which says that it does not exist.
+  /// Returns where a DECLAREd cursor's rows are. Any other name gets the first shard, which reports that it is unknown.
   RowSource source_of(std::string_view cursor) const;
 
  private:
@@ -32,13 +32,13 @@ class SessionControl {
 
   struct Cursor {
     RowSource source;
-    uint64_t transaction = 0;  // with which it ends; 0: none
+    uint64_t transaction = 0;  // the transaction with which the cursor ends; 0: none
   };
 
   SessionShards& shards_;
   Execution& execution_;
   MessagePipe& client_;
-  std::map<std::string, Cursor, std::less<>> cursors_;  // any other is the first shard's
+  std::map<std::string, Cursor, std::less<>> cursors_;  // any other cursor belongs to the first shard
 };
 
 }  // namespace asterism::databases::shards

@@ -13,14 +13,14 @@ namespace asterism::databases::shards {
 
 /// What the server has answered, beside the messages that were passed on.
 struct Reply {
-  std::string tag{};  // of the last batch that shows anything
+  std::string tag{};  // the command tag of the last batch that passes anything on
   std::vector<std::vector<std::optional<std::string>>> rows{};
   std::vector<uint32_t> parameter_types{};
   size_t columns = 0;  // of the last RowDescription
   bool is_suspended = false;
-  bool awaits_copy = false;  // the batch goes on with the data
+  bool awaits_copy = false;  // the server waits for the data of a COPY FROM
 
-  /// The first of the last row; empty for NULL.
+  /// Returns the first value of the last row; empty for NULL.
   std::string value() const { return rows.empty() || rows.back().empty() ? "" : rows.back()[0].value_or(""); }
 };
 
@@ -30,10 +30,10 @@ class ShardLink {
   struct Batch {
     std::string_view shown{};  // the types of the answers that are passed on
     bool keeps_rows = false;
-    uint64_t parses = 0;  // the id of a prepared statement
+    uint64_t parses = 0;  // the id of the statement that the batch prepares
   };
 
-  /// The references must outlive it.
+  /// The references must outlive the link.
   ShardLink(Executor& executor, WaitQueue& arrived, MessagePipe& client)
       : pipe(executor, arrived), arrived_(arrived), client_(client), relaying_(executor) {}
 
@@ -42,13 +42,13 @@ class ShardLink {
   /// Why no server has taken the login.
   const Status& refusal() const { return refusal_; }
 
-  /// Its requests are in the pipe.
+  /// Ends a batch whose requests are already in the pipe.
   void end_batch(Batch batch) { batches_.push_back(batch); }
   void queue(std::string_view sql, Batch batch);
   void queue(std::string_view sql) { queue(sql, {}); }
   /// Passes on the answers that have come, until the audience's pipe is full. Errors end the session.
   Status poll(MessagePipe& audience);
-  /// Sends the batches, and waits for their ends or for the start of a COPY FROM. Errors: the first of the server's.
+  /// Sends the batches, and waits for their ends or for the start of a COPY FROM. Fails with the server's first error.
   Task<Result<Reply>> finish(MessagePipe& audience);
   Task<Result<Reply>> finish() { return finish(client_); }
   /// Queues the SQL, and yields its rows.
@@ -61,11 +61,11 @@ class ShardLink {
   wire::CancelKey key() const { return key_; }
 
   MessagePipe pipe;
-  std::set<uint64_t> statements;  // that the server has prepared
-  Bytes closes;                   // of statements and portals, for the next batch of the extended protocol
+  std::set<uint64_t> statements;  // ids of the statements that the server has prepared
+  Bytes closes;                   // Close messages for the next batch of the extended protocol
   uint64_t replayed = 0;          // the number of the session's last setting that the server has
   TypeIds type_ids;
-  std::shared_ptr<const Layout> typed_layout;  // of which those are
+  std::shared_ptr<const Layout> typed_layout;  // the layout that `type_ids` was built for
 
  private:
   Task<void> relay(Gateway& gateway, Sessions::Client client, std::string instance, bool is_for_replicas);
@@ -76,7 +76,7 @@ class ShardLink {
   MessagePipe& client_;
   std::deque<Batch> batches_;
   Result<Reply> outcome_;
-  size_t kept_bytes_ = 0;  // of its rows
+  size_t kept_bytes_ = 0;  // size of the rows in `outcome_`
   Status refusal_;
   NodeId node_;
   wire::CancelKey key_;

@@ -6,7 +6,7 @@
 
 namespace asterism::databases::shards {
 
-/// `work` captures by value, and yields a Result. Errors: SQL's.
+/// `work` must capture by value, and return a Result. Fails with SQL errors.
 template <class Work>
 Task<std::invoke_result_t<Work&>> work_on_text(Compute& compute, size_t text_bytes, Work work) {
   constexpr size_t core_bytes_max = 16 << 10, bytes_per_us = 10;

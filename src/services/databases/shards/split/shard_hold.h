@@ -8,12 +8,12 @@ namespace asterism::databases::shards {
 
 /// An attempt of a split's step.
 struct SplitAttempt {
-  /// The directory's change is a split. The references must outlive it.
+  /// The directory's change must be a split. The references must outlive the attempt.
   SplitAttempt(const ServiceContext& service, Groups& all_groups, Sessions& sessions, const Directory& directory);
 
   const Directory::Entry& first() const { return shards.front(); }
   const Directory::Entry& target() const { return shards.back(); }
-  /// The first arguments of the functions that refuse an earlier attempt.
+  /// Returns the first arguments for the SQL functions that refuse an earlier attempt.
   std::string claim() const { return fmt::format("{}, {}", change.id(), change.attempt()); }
 
   const ServiceContext& context;
@@ -25,14 +25,14 @@ struct SplitAttempt {
 };
 
 struct HeldChange {
-  std::string_view stage;  // that it reaches
+  std::string_view stage;  // the stage that the split reaches with this change
   std::string on_source, on_first{};
-  /// Runs before those, when the source's tables are locked.
+  /// Runs before `on_source` and `on_first`, once the source's tables are locked.
   std::function<Task<Status>()> when_locked{};
   std::function<Task<Status>()> between_tries{};
 };
 
-/// Tries until the source is free for a moment. After an error it may or may not have committed.
+/// Commits the change, and retries until the source is free for a moment. After an error the outcome is unknown.
 Task<Status> commit_while_held(SplitAttempt& attempt, HeldChange change);
 
 }  // namespace asterism::databases::shards

@@ -5,8 +5,8 @@
 
 namespace asterism::databases::shards {
 
-/// On the target's primary: copies the moving half from the start, and cuts. It does nothing after an earlier
-/// attempt's cut. Errors: wrong_epoch if another attempt may succeed.
+/// Copies the moving half of the rows from scratch, and makes the cut. Runs on the target's primary. Does nothing after
+/// an earlier attempt's cut. Errors: wrong_epoch if another attempt may succeed.
 Task<Status> copy_and_cut(SplitAttempt& attempt, Sessions& sessions, ServerRun& target);
 /// Makes sure that no cut follows, and leaves the source as an ordinary shard. Yields whether there has been a cut.
 Task<Result<bool>> settle_split(SplitAttempt& attempt);
