@@ -21,7 +21,7 @@ struct CodingLayout {
   bool operator==(const CodingLayout&) const = default;
 };
 
-/// `known`: the same range of exactly `layout.data` fragments, by their indexes. Gives that range of `wanted`.
+/// Computes a range of fragment `wanted`. `known`: the same range of exactly `layout.data` fragments, by their indexes.
 Bytes compute_fragment(CodingLayout layout, size_t wanted, const std::map<size_t, Bytes>& known);
 
 }  // namespace asterism

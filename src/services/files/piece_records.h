@@ -1,4 +1,4 @@
-// The steps and questions about pieces, which every group that owns pieces takes and answers alike. Pure.
+// The commands and questions about pieces, which every group that owns pieces applies and answers alike. Pure.
 #pragma once
 
 #include "services/files/names.h"
@@ -9,22 +9,22 @@ namespace asterism {
 
 class PieceRecords {
  public:
-  /// Both must outlive it. The names say which pieces are released.
+  /// Both arguments must outlive this object. `names` knows which pieces are released.
   PieceRecords(Names& names, PiecePlaces& places) : names_(names), places_(places) {}
 
   const PiecePlaces& places() const { return places_; }
   Result<std::vector<Names::Piece>> released(size_t max) const { return names_.released(max); }
   Result<bool> is_released(uint64_t piece) const { return names_.is_released(piece); }
 
-  /// The steps `forget`, `lost`, `copied`, `recode` and `wish_coding`.
+  /// Applies the commands `forget`, `lost`, `copied`, `recode` and `wish_coding`.
   Status take(const files::proto::Step& step);
-  /// The questions `locate`, `held`, `lost` and `stranded`.
+  /// Answers the questions `locate`, `held`, `lost` and `stranded`.
   Status answer(const files::proto::Question& question, files::proto::Answer& out) const;
 
   Status put_place(const files::proto::Piece& piece);
-  /// With its fragments. A piece that is unknown has no wanted copies.
+  /// Fills `piece` with the places of the piece and its fragments. An unknown piece has no wanted copies.
   Status locate(uint64_t id, files::proto::Piece& piece) const;
-  /// With the places of their pieces.
+  /// Adds the content's extents to `out`, with the places of their pieces.
   Status add_extents(const Content& content, files::proto::Answer& out) const;
 
  private:

@@ -1,16 +1,17 @@
-// Reads a file's content from where the names say that it lies.
+// Reads a file's content from the places that the namespace records.
 #pragma once
 
 #include "services/files/cluster/cluster_files.h"
 
 namespace asterism {
 
-/// Why this node cannot read all of what was opened, to follow "has"; empty if it can. Errors: those of ContentKeys.
+/// Returns why this node cannot read all of the opened file, as words that follow "has"; empty if it can. Errors: those
+/// of ContentKeys.
 Task<Result<std::string_view>> find_unreadable(ClusterFiles& files, const files::proto::Answer& opened);
 
 class ClusterReader final : public FileReader {
  public:
-  /// `answer`: what was opened, from `offset` on. The files must outlive it.
+  /// `answer`: the opened file, from `offset` on. `files` must outlive the reader.
   ClusterReader(ClusterFiles& files, const files::proto::Answer& answer, uint64_t offset);
 
   const Names::Entry& entry() const override { return entry_; }
@@ -22,13 +23,13 @@ class ClusterReader final : public FileReader {
 
  private:
   struct Stored : Part {
-    uint64_t begin = 0;                                // in the piece
-    Bytes data;                                        // where there is none; nothing: zeros
+    uint64_t begin = 0;                                // the offset in the piece
+    Bytes data;                                        // the content if there is no piece; empty: zeros
     Bytes nonce;                                       // see Extent
-    std::shared_ptr<const files::proto::Piece> place;  // of a piece with copies, from its first read on
+    std::shared_ptr<const files::proto::Piece> place;  // for a piece with copies, set at its first read
   };
   void make_parts();
-  /// As they are stored, so possibly encrypted.
+  /// Reads the extent's bytes as they are stored, so possibly encrypted.
   Task<Result<Bytes>> read_stored(Stored& extent, uint64_t skipped, size_t size);
 
   ClusterFiles& files_;

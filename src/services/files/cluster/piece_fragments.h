@@ -17,16 +17,16 @@ class PieceFragments {
  public:
   using Piece = files::proto::Piece;
 
-  /// Registers its RPC handler. All must outlive it.
+  /// Registers its RPC handler. All arguments must outlive this object.
   PieceFragments(ServiceContext& context, PieceOwners& owners, PieceNetwork& pieces);
 
-  /// Whether the nodes that are up have all of its bytes.
+  /// Whether the nodes that are up have all of the piece's bytes.
   bool is_readable(const Piece& place) const;
-  /// A range that lies within the piece. If the piece has moved or was recoded, `place` is renewed, so it must outlive
-  /// the task. Errors: unavailable, corrupt.
+  /// Reads a range, which must lie within the piece. If the piece has moved or was recoded, `place` is updated, so it
+  /// must outlive the task. Errors: unavailable, corrupt.
   Task<Result<Bytes>> read(std::shared_ptr<const Piece>& place, uint64_t offset, size_t size);
-  /// Completes when the fragment is on the node's disk, and yields its digest. The order may name a fragment that its
-  /// source has already, which is then copied or rebuilt. The caller claims it. Errors: those of the node.
+  /// Completes when the fragment is on the node's disk, and returns its digest. The order may name a fragment that its
+  /// source has already, which is then copied or rebuilt. The caller claims the fragment. Errors: those of the node.
   Task<Result<uint64_t>> make_on(NodeId node, files::proto::FragmentOrder order);
 
  private:

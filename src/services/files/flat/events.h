@@ -1,7 +1,6 @@
-// The events that wait in one group until their topics have them. Each is stored by the step that causes it. Pure.
+// The events that wait in one group until their topics have them. Each is stored by the command that causes it. Pure.
 //
-// The events of one bucket for one topic are a **lane**. Lanes are delivered each in its order, and none holds up
-// another.
+// The events of one bucket for one topic are a **lane**. Each lane is delivered in order, and no lane holds up another.
 #pragma once
 
 #include "services/files/flat/records.h"
@@ -12,19 +11,19 @@ using files::proto::ObjectEvent;
 
 class Events {
  public:
-  /// Of one bucket in one group. All replicas have to agree on it.
+  /// The limit on waiting events of one bucket in one group. All replicas have to agree on it.
   static constexpr uint64_t waiting_max = 10'000;
 
-  /// The map must outlive it.
+  /// The map must outlive this object.
   explicit Events(OrderedMap& map) : map_(map) {}
 
-  /// Before the step changes anything. Errors: overloaded.
+  /// Fails with overloaded if the command's events have no room. Call it before the command changes anything.
   Status check_room(const ObjectStep& step) const;
-  /// Stores those of the step's events that fit its outcome.
+  /// Stores those of the command's events that match its outcome.
   Status add(const ObjectStep& step, const ObjectAnswer& outcome, WallTime now);
   /// Removes events that were read.
   Status forget(const ObjectStep::ForgetEvents& step);
-  /// The first `max` events of the first lane behind that of `after`. Null: of the first lane of all.
+  /// Returns the first `max` events of the next lane after that of `after`, or of the first lane if `after` is null.
   Result<std::vector<ObjectEvent>> read_lane(const ObjectEvent* after, size_t max) const;
 
  private:

@@ -1,4 +1,4 @@
-// The groups over which the keys of all flat buckets are hashed, from any node.
+// Access from any node to the groups over which the keys of all flat buckets are hashed.
 #pragma once
 
 #include "front/groups/group_set.h"
@@ -15,21 +15,21 @@ class Groups final : public FurtherOwners {
   using Step = files::proto::Step;
   using Question = files::proto::Question;
 
-  /// It is stored. Clusters of 3, 6, 9 and 18 nodes lead equally many on each; a listing asks them all.
+  /// Stored data depends on the count. With 3, 6, 9 or 18 nodes, each leads equally many groups; a listing asks all.
   static constexpr uint32_t count = 18;
 
-  /// The files must outlive it.
+  /// `files` must outlive this object.
   explicit Groups(ClusterFiles& files);
 
   uint32_t owner_of(uint64_t bucket, BytesView key) const;
-  /// Null unless this node leads that owner. It must not be used after a co_await.
+  /// Returns null unless this node leads that owner. The pointer must not be used after a co_await.
   const Objects* led(uint32_t owner) const;
-  /// One answer of each owner, in their order.
+  /// Both calls go to all owners, and return one answer for each, in the owners' order.
   Task<Result<std::vector<Answer>>> take_in_all(Step step);
   Task<Result<std::vector<Answer>>> ask_all(Question question);
   /// A page of keys, versions or uploads.
   Task<Result<Answer>> list(ObjectQuestion query);
-  /// Completes when a replica on this node has taken a step with events since the last call did.
+  /// Completes when a replica on this node has applied a command with events since the last call completed.
   Task<Status> await_events();
   Task<std::vector<std::string>> verify(Instant until);
 

@@ -1,4 +1,4 @@
-// The versions of one key while a step changes them. Nothing reaches the map before commit(). Pure.
+// The versions of one key while a command changes them. Nothing reaches the map before commit(). Pure.
 #pragma once
 
 #include "services/files/flat/records.h"
@@ -7,7 +7,7 @@ namespace asterism::flat {
 
 class KeyVersions {
  public:
-  /// The map, the names and the key must outlive it. The names keep track of shared and released pieces.
+  /// `map`, `pieces` and `key` must outlive the result. `pieces` keeps track of shared and released pieces.
   static Result<KeyVersions> read(OrderedMap& map, const Names& pieces, uint64_t bucket, BytesView key);
 
   const KeyHead& head() const { return head_; }
@@ -16,11 +16,11 @@ class KeyVersions {
   /// `version`: a number, null_version, or none for the latest.
   Result<std::optional<ObjectVersion>> find(std::optional<uint64_t> version) const;
 
-  /// Releases its pieces, but for those of `kept`, and returns its content.
+  /// Removes the version, releases its pieces except those of `kept`, and returns its content.
   Result<Content> remove(const ObjectVersion& version, const Content& kept = Content());
-  /// No version has its number. An earlier null version was removed if this is one.
+  /// The version's number must be unused. Remove the old null version before adding another.
   void add(const ObjectVersion& version);
-  /// For further changes that belong to the step.
+  /// The caller may append further changes that belong to the command.
   Names::Changes& changes() { return changes_; }
   Status commit();
 
@@ -35,7 +35,7 @@ class KeyVersions {
   uint64_t bucket_;
   BytesView key_;
   KeyHead head_;
-  Bytes old_head_key_;  // empty: there was none
+  Bytes old_head_key_;  // empty: the key had no head
   bool knows_latest_ = true;
   Names::Changes changes_;
 };

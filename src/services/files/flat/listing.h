@@ -8,7 +8,7 @@ namespace asterism::flat {
 /// Empty if the key has no delimiter behind the prefix.
 BytesView common_prefix_of(const ObjectQuestion::List& wanted, BytesView key);
 
-/// What this group has of the page. Its cost is that of the entries that it returns.
+/// Lists this group's part of the page. The cost depends only on the entries that are returned.
 Status list_keys(const OrderedMap& map, uint64_t bucket, const ObjectQuestion::List& wanted, Answer& out);
 
 /// Builds a page from rounds, in each of which every group answers the same question. A group is asked for little more
@@ -29,7 +29,7 @@ class PageMerger {
   bool is_done_ = false;
 };
 
-/// The first `max` entries of whole pages that answer the same question. A key that several have counts once.
+/// Returns the first `max` entries of whole pages that answer the same question. A key in several pages counts once.
 Answer merge_pages(std::vector<Answer> pages, uint32_t max);
 /// The first `max` of the uploads that all groups have listed.
 Answer merge_uploads(std::vector<Answer> answers, uint32_t max);

@@ -1,4 +1,5 @@
-// What keeps a version from being deleted. Both are attributes of the version (object_attributes.h). Pure.
+// Retentions and legal holds, which keep a version from being deleted. Both are attributes of the version
+// (object_attributes.h). Pure.
 //
 // A retention is its mode in one byte and its end in microseconds, big-endian. A legal hold is "ON" or "OFF".
 #pragma once
@@ -14,11 +15,11 @@ struct Retention {
   WallTime until{};
 
   static Retention of(const Names::Attributes& attributes);
-  /// Empty without a mode.
+  /// Returns no bytes if the mode is `none`.
   Bytes encode() const;
-  /// Whether nothing stops this sender from ending it.
+  /// Whether nothing stops the request's sender from ending the retention.
   bool is_over(WallTime now, bool bypasses_governance) const;
-  /// Until it is over, it can only be extended in its mode.
+  /// Whether `next` may replace this retention. Until a retention is over, it can only be extended in the same mode.
   bool may_become(const Retention& next, WallTime now, bool bypasses_governance) const;
   bool operator==(const Retention&) const = default;
 };

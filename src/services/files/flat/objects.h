@@ -1,5 +1,5 @@
-// The keys of flat buckets that one group has: the steps and questions of names_objects.h, with versions and locks.
-// Rights are checked by the node that sends them. Pure.
+// The keys of flat buckets that one group has: the commands and questions of names_objects.h, with versions and locks.
+// The sending node checks the rights. Pure.
 #pragma once
 
 #include "services/files/flat/events.h"
@@ -14,10 +14,10 @@ class Objects {
   static constexpr uint64_t requests_remembered = 10'000;
   static constexpr size_t imports_forgotten_at_once = 1000;
 
-  /// The map must outlive it.
+  /// The map must outlive this object.
   explicit Objects(OrderedMap& map) : map_(map) {}
 
-  /// A step of objects or of pieces. `now`: the leader's time.
+  /// Applies a command about objects or pieces. `now`: the leader's time.
   Result<Answer> take(const files::proto::Step& step, WallTime now);
   Result<Answer> answer(const files::proto::Question& question) const;
 
@@ -29,7 +29,7 @@ class Objects {
   Result<ObjectAnswer> change(const Names::Caller& caller, const ObjectStep& step);
   Result<ObjectAnswer> put_once(const ObjectStep& step, WallTime now);
   Result<ObjectAnswer> put(const ObjectStep& step, WallTime now);
-  /// The content that a put names. Sets the refusal where there is none.
+  /// Returns the content that a put names. Sets `refusal` if that content does not exist.
   Result<Content> gather_content(const ObjectStep& step, KeyVersions& key, ObjectAnswer::Refusal& refusal) const;
   /// Gives the version its number, and makes it the latest. A null version takes the place of the one before.
   Result<ObjectAnswer> push(const ObjectStep& step, KeyVersions& key, ObjectVersion version, const Content& content);
@@ -39,12 +39,12 @@ class Objects {
   Result<uint64_t> closed_generation(uint64_t bucket) const;
   Status close(const ObjectStep& step);
   Result<ObjectAnswer> close_if_empty(const ObjectStep& step);
-  /// Says whether to call again.
+  /// Forgets a batch of the bucket's import marks, and returns whether to call again.
   Result<bool> end_import(const ObjectStep& step);
   Status get(const files::proto::Question& question, Answer& out) const;
 
   OrderedMap& map_;
-  Names pieces_{map_};  // it has no names here, only shared and released pieces
+  Names pieces_{map_};  // holds no paths here, only shared and released pieces
   NamesObjects uploads_{pieces_};
   Events events_{map_};
   PiecePlaces places_{map_};

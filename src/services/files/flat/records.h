@@ -28,7 +28,7 @@ using files::proto::ObjectStep;
 using files::proto::ObjectVersion;
 using names::decode_record;
 
-/// Names the null version in steps and questions.
+/// Names the null version in commands and questions.
 inline constexpr uint64_t null_version = 0;
 /// No key has this byte.
 inline constexpr char past_all_keys = '\xff';
@@ -40,7 +40,7 @@ BytesView key_of_version(BytesView stored_key);
 BytesView etag_of(const ObjectVersion& version);
 Result<Content> content_of(const ObjectVersion& version);
 
-/// It has no versions where the key is unknown.
+/// Returns a head without versions if the key is unknown.
 Result<KeyHead> read_head(const OrderedMap& map, uint64_t bucket, BytesView key);
 Result<std::optional<ObjectVersion>> read_version(const OrderedMap& map, uint64_t bucket, BytesView key,
                                                   uint64_t number);

@@ -14,11 +14,11 @@ class VersionWalk {
     Answer answer;
   };
 
-  /// Both must outlive it.
+  /// `groups` and `executor` must outlive the walk.
   VersionWalk(Groups& groups, Executor& executor, uint64_t bucket);
 
   bool has_more() const { return more_ || !listed_.empty(); }
-  /// Versions that were deleted meanwhile are left out.
+  /// Returns the next batch of versions. Versions that were deleted meanwhile are left out.
   Task<Result<std::vector<Found>>> next();
 
  private:

@@ -1,6 +1,6 @@
 // The bodies of MinIO's requests of administration, which are encrypted with the sender's secret. Pure.
 //
-// One is a salt of 32 bytes, a byte that names the algorithms, a nonce of 8 bytes, and chunks of 16 KiB with a tag
+// A body is a salt of 32 bytes, a byte that names the algorithms, a nonce of 8 bytes, and chunks of 16 KiB with a tag
 // each.
 #pragma once
 
@@ -9,10 +9,10 @@
 
 namespace asterism::minio {
 
-/// One chunk.
+/// Only bodies of one chunk are accepted.
 inline constexpr size_t sealed_body_bytes_max = 16 << 10;
 
-/// Takes a tenth of a second and 64 MiB. Errors: invalid_argument.
+/// Decrypts the body, which takes a tenth of a second and 64 MiB. Errors: invalid_argument; overloaded; internal.
 Result<Bytes> open_sealed_body(BytesView body, BytesView secret);
 
 }  // namespace asterism::minio

@@ -11,9 +11,9 @@
 
 namespace asterism::policy {
 
-/// The values that a request has for a condition key; none of them if it lacks the key. No list: they cannot be known.
+/// The values that a request has for a condition key: empty if it lacks the key, nullopt if they cannot be known.
 using Values = std::optional<std::vector<std::string>>;
-/// The key is in lower case, but for the name of a tag behind its slash.
+/// Looks up a request's values. The key is in lower case, except for a tag's name after the slash.
 using Facts = std::function<Values(std::string_view key)>;
 
 /// A text of a policy. What a variable stands for is never a wildcard.
@@ -21,9 +21,9 @@ class Text {
  public:
   /// Errors: unsupported for a variable other than the user's name and the three escapes.
   static Result<Text> parse(std::string_view text, bool has_wildcards, bool has_variables);
-  /// False if it has the user's name and there is none.
+  /// Whether `text` matches. False if the pattern has the variable for the user's name and `user` is empty.
   bool matches(std::string_view text, std::string_view user) const;
-  /// Whether it has neither a wildcard nor a variable.
+  /// Whether the text has neither a wildcard nor a variable.
   bool is_fixed() const;
   bool contains(std::string_view part) const { return pattern_.contains(part); }
 
@@ -42,17 +42,17 @@ class Condition {
 
   const std::string& key() const { return key_; }
   const ConditionKey& definition() const { return *definition_; }
-  /// `values`: the request's for key(). Returns none if they cannot be known.
+  /// Whether the condition holds for `values`, the request's values for key(). Returns none if they cannot be known.
   std::optional<bool> holds(const Values& values, std::string_view user) const;
   /// Errors: invalid_argument if the operator or a value can never fit a value of the key.
   Status check_types() const;
-  /// Whether only fixed users or narrow networks meet it. By AWS's definition, such a statement is not public.
+  /// Whether only fixed users or narrow networks meet the condition. AWS defines such a statement as not public.
   bool limits_requesters() const;
 
  private:
   enum class Type : uint8_t { text, pattern, folded_text, flag, number, date, address, absence };
   enum class Set : uint8_t { single, any, all };
-  /// The results of a comparison that satisfy it.
+  /// The results of a comparison that satisfy the condition.
   struct Order {
     bool less = false, equal = true, greater = false;
   };
@@ -64,7 +64,7 @@ class Condition {
   Status set_operator(std::string_view name);
   Status add_value(const std::string& value, bool has_variables);
   std::optional<double> number_of(std::string_view value) const;
-  /// Whether it fits any of the policy's values.
+  /// Whether `value` fits any of the policy's values.
   bool fits(std::string_view value, std::string_view user) const;
 
   std::string key_;

@@ -8,7 +8,7 @@ namespace asterism::policy {
 
 struct Wildcards {
   char any = '*';             // stands for any bytes
-  std::optional<char> one{};  // for one byte
+  std::optional<char> one{};  // stands for one byte
 };
 
 /// Takes time in proportion to the product of both sizes at worst.

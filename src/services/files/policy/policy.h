@@ -20,9 +20,9 @@ enum class Effect : uint8_t { none, allow, deny };
 
 struct Request {
   std::string_view user{};               // empty: the request is not signed
-  std::span<const std::string> roles{};  // of which the user is a member
+  std::span<const std::string> roles{};  // the roles of which the user is a member
   std::string_view action{};             // without "s3:"
-  std::string_view key{};                // empty: it is about the bucket
+  std::string_view key{};                // empty: the request is about the bucket
   Facts facts{};                         // the values that the operation uses
   /// Values that cannot be known count in the requester's favour. Only for an operation that can change nothing.
   bool is_harmless = false;
@@ -36,11 +36,11 @@ class Policy {
   /// Parses a new policy, and refuses one with a statement that cannot take effect.
   /// Errors: invalid_argument; unsupported, whose message is the subject of "… is not implemented".
   static Result<Policy> parse(BytesView document, std::string_view bucket, const RoleExists& role_exists);
-  /// A policy that is attached to a user, as it applies to one bucket. It has no principals, and may name any bucket.
-  /// It is stored without a form, so it is read as form 2.
+  /// Parses a policy that is attached to a user, as it applies to one bucket. Such a policy has no principals, and may
+  /// name any bucket. It is stored without a form, so it is read as form 2.
   static Result<Policy> parse_of_user(BytesView document, std::string_view bucket);
-  /// `bucket`: the name under which it is reached now. Under another name than it was written for, a policy allows
-  /// nothing, and denies all that it did.
+  /// Loads a stored policy. `bucket`: the name under which the bucket is reached now. Under another name than it was
+  /// written for, a policy allows nothing, and still denies all that it denied.
   static Result<Policy> load(BytesView stored, std::string_view bucket);
   /// `form` is 2 or 3.
   static Bytes stored_form(BytesView document, std::string_view bucket, int form = 3);
@@ -53,9 +53,9 @@ class Policy {
   Effect decide(const Request& request) const;
   bool has_deny() const;
   bool needs_existing_tags() const;
-  /// By AWS's definition: whether it allows anything to "*" without a condition that fixes the user or the network.
+  /// Whether the policy is public by AWS's definition: it allows something to "*" without fixing the user or network.
   bool is_public() const;
-  /// Whether all of it takes effect in stored form 2.
+  /// Whether the whole policy takes effect in stored form 2.
   bool fits_second_form() const { return lost_in_second_form_.empty(); }
 
  private:

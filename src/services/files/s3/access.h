@@ -7,7 +7,7 @@
 
 namespace asterism::s3 {
 
-/// The user with whose rights it is done: the bucket's owner where the policy allows it, and else the requester.
+/// Returns the user whose rights the act uses: the bucket's owner if the policy allows the act, and else the requester.
 Task<Checked<FileUser>> authorize(Call& call, const Bucket& bucket, Act act);
 /// Sets the user of a request whose document changes the object that it names. `said`: the document as headers.
 Task<Done> authorize_document(Call& call, std::string_view action, HttpHeaders said);
@@ -15,23 +15,23 @@ Task<Done> authorize_document(Call& call, std::string_view action, HttpHeaders s
 Task<Done> check_not_denied(Call& call, Act act);
 /// Whether the bucket or the requester has a policy.
 bool has_any_policy(const Call& call);
-/// For a further action of a request that authorize() has let pass. It needs the policy's Allow if the request did, and
-/// with `is_for_owner` unless the requester owns the bucket.
+/// Authorizes a further action of a request that authorize() has let pass. The action needs the policy's Allow if the
+/// request needed it, and also with `is_for_owner`, unless the requester owns the bucket.
 Done authorize_also(const Call& call, Act act, bool is_for_owner);
 /// Opens an object for s3:GetObject, which its own ACL may allow too. A policy must also allow the action `also`.
 Task<Checked<OpenObject>> open_to_read(Call& call, const Bucket& bucket, std::string_view key, Opening opening,
                                        std::string_view also = {});
 
-/// Whether ListBuckets shows this one for a policy that is attached to the requester.
+/// Whether ListBuckets shows this bucket because of a policy that is attached to the requester.
 bool is_listed_by_named_policy(const Call& call, const std::string& name);
-/// Whoever has named policies creates only the buckets that these allow.
+/// A requester with named policies may create only the buckets that these policies allow.
 bool may_create_bucket(const Call& call, const std::string& name);
 /// Whether the object has the ACL public-read, and no other protocol has taken the right from others since.
 bool is_public_object(const OpenObject& object);
 Checked<policy::Policy> policy_of(const Bucket& bucket);
-/// The names that a policy may have as principals. The context must outlive the function.
+/// Returns a test for the names that a policy may have as principals. The context must outlive the returned function.
 policy::Policy::RoleExists known_principals(const ServiceContext& context);
-/// The values of the condition keys that any protocol has, for the user of that name. None for other keys.
+/// Returns the user's values for a condition key that every protocol has, and none for other keys.
 policy::Values common_fact(std::string_view key, std::string_view user, WallTime now, const Pairs* existing_tags);
 
 }  // namespace asterism::s3

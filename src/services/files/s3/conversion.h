@@ -1,4 +1,5 @@
-// Makes a directory with objects a flat bucket while it serves: see "Conversion" in docs/internals/flat-buckets.md.
+// Converts a directory with objects into a flat bucket while it serves requests: see "Conversion" in
+// docs/internals/flat-buckets.md.
 #pragma once
 
 #include "services/files/s3/store.h"
@@ -16,18 +17,18 @@ Task<Done> move_object(Store& store, const Bucket& bucket, std::string key);
 class Conversions {
  public:
   struct Progress {
-    uint64_t objects = 0, bytes = 0;  // that this node has moved
+    uint64_t objects = 0, bytes = 0;  // what this node has moved
     bool runs = false;
     std::optional<Error> failure{};
   };
 
-  /// The store must outlive it.
+  /// The store must outlive this object.
   explicit Conversions(Store& store) : store_(store), tasks_(store.files().context().executor) {}
 
-  /// From here on the bucket is flat and converting. Errors: those of Names::change_flat; already_exists where a file
-  /// in it has a writer.
+  /// Marks the bucket as flat and converting. Errors: those of Names::change_flat; already_exists if a file in the
+  /// bucket has a writer.
   Task<Status> begin(const Bucket& bucket);
-  /// Has this node move the objects of a converting bucket, unless it does. A failure is returned once.
+  /// Starts moving a converting bucket's objects on this node, unless that runs already. A failure is returned once.
   Progress go_on(const std::string& name);
 
  private:

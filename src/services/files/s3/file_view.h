@@ -1,7 +1,7 @@
 // Flat buckets as the other protocols read them: keys as files, and common prefixes as directories.
 //
-// What is below a bucket's directory has no stored id. Its id is a hash, and each node remembers what the ids that it
-// has given out lately stand for. A node asks the others for one that it does not know.
+// An item below a bucket's directory has no stored id. Its id is a hash, and each node remembers what the ids that it
+// has given out lately stand for. A node asks the other nodes about an id that it does not know.
 #pragma once
 
 #include <unordered_map>
@@ -13,10 +13,10 @@ namespace asterism::s3 {
 /// Used by one core.
 class FileView final : public FlatFiles {
  public:
-  /// Of the ids that were used lately, and as much again of those before them.
+  /// The memory for recently used ids. The previous generation of ids may take as much again.
   static constexpr size_t remembered_bytes_max = 8 << 20;
 
-  /// Registers itself and its RPC handler. The store must outlive it.
+  /// Registers itself and its RPC handler. The store must outlive the view.
   explicit FileView(Store& store);
 
   Task<Result<files::proto::Answer>> ask(FileUser user, files::proto::Question question) override;

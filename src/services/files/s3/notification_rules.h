@@ -1,4 +1,4 @@
-// Which changes of a bucket are told to which topics and queues, and the message that tells one. Pure.
+// Which changes of a bucket are sent to which topics and queues, and the message for one change. Pure.
 #pragma once
 
 #include "services/files/names_steps.pb.h"
@@ -14,11 +14,11 @@ struct NotificationRule {
   static constexpr std::string_view sqs_prefix = "sqs:", sns_prefix = "sns:";
 
   std::string id{};
-  std::string topic{};  // of the log; or behind its prefix, a queue of SQS or a topic of SNS
+  std::string topic{};  // a topic of the log; or, after its prefix, an SQS queue or an SNS topic
   std::string prefix{}, suffix{};
   std::vector<std::string> events{};  // such as "s3:ObjectCreated:*"
 
-  /// What cannot be told, or not there, is refused.
+  /// Parses the configuration, and refuses unsupported events and destinations.
   static Checked<std::vector<NotificationRule>> parse(BytesView document);
   bool covers(std::string_view event, std::string_view key) const;
 };
@@ -31,7 +31,8 @@ inline constexpr std::string_view put = "s3:ObjectCreated:Put", post = "s3:Objec
 
 }  // namespace event_name
 
-/// JSON. For SQS and SNS it is AWS's `Records`; for the log these stand beside `EventName` and `Key`, as MinIO has it.
+/// Returns the event's message as JSON. For SQS and SNS it has AWS's `Records`; for the log it also has `EventName` and
+/// `Key`, as in MinIO.
 std::string message_of(const files::proto::ObjectEvent& event);
 
 }  // namespace asterism::s3

@@ -1,4 +1,4 @@
-// Sends the events of flat buckets to their topics and queues, at least once. The leader of each group does it.
+// Sends the events of flat buckets to their topics and queues, at least once. Each group's leader sends its events.
 #pragma once
 
 #include <set>
@@ -14,14 +14,14 @@ Task<Status> check_destination(ServiceContext& context, std::string user, std::s
 /// Used by one core.
 class Notifier {
  public:
-  /// A new leader begins after so long at most, and so does the next attempt at a lane that has failed.
+  /// A new leader begins to deliver within this time, and a lane that has failed is retried within it.
   static constexpr Duration look_every = 5s;
 
-  /// The store must outlive it.
+  /// The store must outlive the notifier.
   explicit Notifier(Store& store);
 
   void report(MetricsPage& page) const;
-  /// Words for the lanes that keep failing, from all leaders that answer.
+  /// Returns descriptions of the lanes that keep failing, from all leaders that answer.
   Task<std::set<std::string>> find_stuck();
 
  private:
@@ -33,10 +33,10 @@ class Notifier {
 
   Bytes own_stuck_lanes() const;
   Task<void> run();
-  /// One portion of each lane. `has_delivered` is set if any of them went.
+  /// Delivers one batch of each lane. Sets `has_delivered` if any batch was delivered.
   Task<void> deliver_all(uint32_t owner, bool& has_delivered);
   Task<Status> deliver(uint32_t owner, const std::vector<flat::ObjectEvent>& events);
-  /// False where the bucket is gone, or its rules no longer name the topic.
+  /// Returns false if the bucket is gone, or its rules no longer name the topic.
   Task<bool> is_still_wanted(const flat::ObjectEvent& event);
 
   Store& store_;

@@ -11,9 +11,9 @@ struct PublicBlock {
   bool refuses_policies = false, restricts_policies = false;
 
   static Checked<PublicBlock> parse(BytesView document);
-  /// It blocks nothing where the bucket has none.
+  /// Returns the bucket's configuration, or one that blocks nothing if the bucket has none.
   static PublicBlock of(const Names::Attributes& bucket);
-  /// With all four settings.
+  /// Returns the XML document, with all four settings.
   Bytes document() const;
 };
 

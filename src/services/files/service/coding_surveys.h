@@ -1,5 +1,5 @@
-// The route of `asterism fs coding`: it changes the setting of a directory, tells the pieces that are there already,
-// and counts how they are stored.
+// The route of `asterism fs coding`: it changes the setting of a directory, applies it to the existing pieces, and
+// counts how they are stored.
 #pragma once
 
 #include "front/service/json_router.h"
@@ -10,10 +10,10 @@ namespace asterism {
 /// A survey goes on without its caller, who asks again with its number. Used by one core.
 class CodingSurveys {
  public:
-  /// That run on one node.
+  /// The limit on surveys that run on one node.
   static constexpr size_t surveys_max = 16;
 
-  /// The store must outlive it.
+  /// The store must outlive this object.
   explicit CodingSurveys(s3::Store& store) : store_(store), tasks_(store.files().context().executor) {}
 
   ServiceRoute route();

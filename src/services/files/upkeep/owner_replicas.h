@@ -1,5 +1,5 @@
-// A file that is coded 4 + 2 can be read without any two machines only if its name can. So the groups that own such
-// pieces get five replicas, and the names with them, since they hold every bucket. They never go back to three.
+// A file that is coded 4 + 2 survives the loss of any two machines only if its metadata does. So the groups that own
+// such pieces get five replicas, and so does the namespace, which holds every bucket. They never go back to three.
 #pragma once
 
 #include "services/files/cluster/piece_owners.h"
@@ -11,12 +11,12 @@ class OwnerReplicas final : public MetadataSection {
  public:
   static constexpr uint32_t replicas = 5;
 
-  /// Registers the section. Both must outlive it.
+  /// Registers the section. Both arguments must outlive this object.
   OwnerReplicas(Member& member, const PieceOwners& owners);
 
-  /// Of the groups that the coded pieces of this leader need.
+  /// Whether the groups that this leader's coded pieces depend on have enough replicas.
   bool are_enough() const;
-  /// Has these begin to move, unless they have. Errors: those of MetadataService::propose.
+  /// Starts adding replicas to those groups, unless that has begun. Errors: those of MetadataService::propose.
   Task<Status> raise();
 
   Result<Bytes> apply(uint64_t index, BytesView command) override;

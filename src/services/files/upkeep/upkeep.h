@@ -7,46 +7,46 @@
 
 namespace asterism {
 
-/// The leader of each owner (piece_owners.h) sees to its pieces, each node to its own disk. Used by one core.
+/// The leader of each owner (piece_owners.h) maintains its pieces, and each node its own disk. Used by one core.
 class Upkeep {
  public:
-  /// A node that is down is waited for so long before its copies are made elsewhere.
+  /// How long a node may be down before its copies are recreated elsewhere.
   static constexpr Duration absence_max = std::chrono::minutes(5);
-  /// All nodes get copies at the same time, from each leader one after the other and at this rate on average.
+  /// The average rate at which a leader sends copies to one node, one at a time. All nodes receive in parallel.
   static constexpr uint64_t copy_bytes_per_s = 50'000'000;
-  /// Pieces that no file has can still be read for so long at least, and while a reader claims them.
+  /// Pieces that no file has stay readable for at least this long, and while a reader claims them.
   static constexpr Duration kept_for_readers = 60s;
-  /// Each node compares its disk with what it should have.
+  /// How often each node compares its disk with the pieces that it should have.
   static constexpr Duration inventory_every = std::chrono::hours(1);
-  /// Each node reads its copies in turn, once a day at most and at this rate, and has damaged ones made again.
+  /// Each node reads its copies in turn, at most once a day and at this rate, and has damaged copies recreated.
   static constexpr Duration scrub_every = std::chrono::hours(24);
   static constexpr uint64_t scrub_bytes_per_s = 5'000'000;
-  /// For scan_all(), each node reads for so long at most.
+  /// For scan_all(), each node reads for at most this long.
   static constexpr Duration scan_time_max = 20s;
-  /// Copies move from the fullest node to the emptiest while the shares of their disks that pieces fill differ by more.
+  /// Copies move from the fullest node to the emptiest while the disk shares that pieces fill differ by more than this.
   static constexpr double imbalance_max = 0.1;
 
-  /// The files must outlive it.
+  /// `files` must outlive this object.
   explicit Upkeep(ClusterFiles& files);
 
-  /// Whether no file has a copy on this node: those of a node that leaves the cluster are made elsewhere.
+  /// Whether no file has a copy on this node. The copies of a node that leaves the cluster are recreated elsewhere.
   Task<bool> is_cleared();
 
-  /// Completes once this node has compared its disk with the names since its start, and has told them what is missing.
-  /// That goes on if the caller gives up. Errors: unavailable, timeout, io.
+  /// Completes once this node, since its start, has compared its disk with the namespace and reported missing copies.
+  /// The comparison continues if the caller gives up. Errors: unavailable, timeout, io.
   Task<Status> check_disk();
-  /// Whether that has found copies missing, which may not all be made again yet.
+  /// Whether a comparison of the disk has found copies missing, which may not all be recreated yet.
   bool awaits_copies() const { return awaits_copies_; }
-  /// No piece lacks a copy any more.
+  /// Notes that no piece lacks a copy any more.
   void note_complete() { awaits_copies_ = false; }
 
-  /// Has all nodes look for missing copies and read the others, each from where it has stopped the last time. Missing
-  /// and damaged ones are made again. Yields the damage in words.
+  /// Makes all nodes look for missing copies and read the others, each from where it stopped the last time. Missing and
+  /// damaged copies are recreated. Returns descriptions of the damage.
   Task<std::vector<std::string>> scan_all(Instant deadline);
 
   /// How far copies are spread over datacenters and racks, since the latest node came up or joined.
   enum class Spread : uint8_t { done = 0, under_way = 1, failed = 2 };
-  /// The worst that a leader of pieces says; done where none answers.
+  /// Returns the worst state that a leader of pieces reports. Silence counts as done, unless a side is being filled.
   Task<Spread> ask_spread();
 
   void report(MetricsPage& page) const { trash_.report(page); }
@@ -59,7 +59,7 @@ class Upkeep {
   Task<void> forget_released();
   Task<void> give_up_absent();
   Task<void> clear_leaving(NodeId leaving);
-  /// Gives each piece to `work`, and as many at a time as keep all nodes busy.
+  /// Calls `work` for each piece, with enough calls in parallel to keep all nodes busy.
   Task<void> side_by_side(std::vector<uint64_t> pieces, std::function<Task<void>(uint64_t)> work);
   size_t pieces_in_round() const;
   Task<bool> clear(uint64_t piece);
@@ -72,7 +72,7 @@ class Upkeep {
   std::vector<NodeId> possible_targets() const;
   NodeRank by_chance();
 
-  /// By node, the pieces that it has no more in the names, and still on its disk.
+  /// By node, the pieces that are still on its disk although their owners no longer list the node.
   using Moved = std::map<NodeId, std::vector<uint64_t>>;
   struct Filled {
     NodeId node;
@@ -91,17 +91,17 @@ class Upkeep {
   Task<void> drop_later(Moved moved);
 
   // upkeep_coding.cc
-  /// The pieces with this wish and this parity get that layout.
+  /// Pieces whose wish for coding is `wanted`, and that have this parity, get the layout `to`.
   struct Recoding {
     bool wanted = false;
     uint8_t parity = 0;
     CodingLayout to{};
     bool operator==(const Recoding&) const = default;
   };
-  /// Copies where coding is refused.
+  /// Returns the layout for coded pieces, or that of plain copies if coding is refused.
   CodingLayout planned_layout() const;
   Task<void> tend_coding();
-  /// Those that have pieces, and can be done with the nodes that are up.
+  /// Returns the recodings that have pieces, and can be done with the nodes that are up.
   std::vector<Recoding> due_recodings() const;
   bool is_due(const Recoding& recoding) const;
   Task<void> recode_all();
@@ -118,17 +118,17 @@ class Upkeep {
 
   // upkeep_scan.cc
   Task<void> scrub();
-  /// False if it is damaged. `bytes_per_s`: 0 for no limit.
+  /// Reads this node's copy, and returns false if it is damaged. `bytes_per_s`: 0 for no limit.
   Task<bool> read_through(uint64_t piece, uint64_t bytes_per_s);
   Task<Result<Bytes>> serve_scan(Instant deadline);
 
   Task<void> see_to_disk();
   Task<void> check_disk_now();
-  /// Tells the names of the copies that are missing here, and yields the pieces that should not be here.
+  /// Reports the copies that are missing here to their owners, and returns the pieces that should not be here.
   Task<Result<std::vector<uint64_t>>> compare_disk();
   Task<Status> take_inventory();
   Task<bool> leave_claimed(std::vector<uint64_t>& strays);
-  /// Pieces that are here, and should not be as far as the names knew. No node claims them.
+  /// Removes unclaimed pieces that their owners did not list on this node, or records those that are still wanted.
   Task<void> settle(std::vector<uint64_t> strays);
 
   ClusterFiles& files_;
@@ -141,19 +141,19 @@ class Upkeep {
   /// A node that gets copies.
   struct Receiver {
     Semaphore turn{1};
-    uint32_t pieces = 0;  // that it gets now, or is to get next
+    uint32_t pieces = 0;  // the pieces that the node is receiving, or is to receive next
   };
-  std::vector<uint32_t> led_;  // the owners, at the last look
+  std::vector<uint32_t> led_;  // the owners that this node led at the last look
   std::map<NodeId, Receiver> receivers_;
   std::map<NodeId, Instant> absent_since_;
-  PiecePlaces::Lacking next_lacking_;   // those before it could not be copied lately
-  std::vector<Names::Piece> released_;  // that were so at `released_at_`
+  PiecePlaces::Lacking next_lacking_;   // the pieces before this one could not be copied lately
+  std::vector<Names::Piece> released_;  // the pieces that were released at `released_at_`
   Instant released_at_;
   bool is_recoding_ = false;
   /// Pieces of which a fragment is being copied. Two at once could choose the same machine.
   std::set<uint64_t> changing_wholes_;
   std::set<NodeId> being_replaced_;  // absent nodes whose fragments are rebuilt elsewhere
-  bool moving_ = false;              // copies are spread or evened out, one of both at a time
+  bool moving_ = false;              // copies are being spread or evened out, never both at once
   /// The nodes that have been up since spread() last began, and when that was.
   std::vector<NodeId> spread_among_;
   Instant spread_at_;
