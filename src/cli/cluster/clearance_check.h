@@ -6,13 +6,13 @@
 
 namespace asterism {
 
-/// GET /clearance of that node, about the machine of that name. Errors: those of ask_node().
+/// Sends GET /clearance to the node `asked`, about the machine `name`. Errors: those of ask_node().
 Result<boost::json::object> ask_clearance(const NodeConfig& asked, const std::string& name);
 
-/// A line for each of the answer's obstacles; without `of_wipe` only for those against a stop.
+/// Prints a line for each obstacle in the answer. Without `of_wipe`, prints only the obstacles to a stop.
 void print_obstacles(const boost::json::object& clearance, bool of_wipe);
 
-/// A line if some data has no majority without that machine.
+/// Prints a line if some data would have no majority without the machine.
 void print_outage(const boost::json::object& clearance);
 
 void add_check_command(CLI::App& node, Chosen& chosen);

@@ -9,10 +9,10 @@
 
 namespace asterism {
 
-/// The stretch and the homes in a node's status, a sentence for each. None for a cluster that has neither.
+/// Returns a sentence for the stretch and for each home in a node's status. Empty if the cluster has neither.
 std::vector<std::string> describe_datacenters(const boost::json::object& status);
 
-/// After `add_datacenter`, and after the services have said what can have a home.
+/// Adds `datacenter home`. Call it after `add_datacenter`, and after the services have filled `subjects`.
 void add_datacenter_home(CLI::App& app, Chosen& chosen, const HomeSubjects& subjects);
 
 }  // namespace asterism

@@ -9,10 +9,10 @@ namespace asterism {
 
 class ProgramTrial {
  public:
-  /// Runs NeededProgram::trial. `ended` is called once from the loop, unless has_ended() holds at once.
+  /// Runs NeededProgram::trial. The event loop calls `ended` once, unless has_ended() is true from the start.
   ProgramTrial(RealCore& core, const NeededProgram& program, std::function<void()> ended);
 
-  /// Also after some seconds without an outcome, which count as a success.
+  /// Whether the trial is over. A trial without an outcome after some seconds ends as a success.
   bool has_ended() const { return has_ended_; }
   /// Why the program could not start; empty if it could.
   const std::string& failure() const { return failure_; }

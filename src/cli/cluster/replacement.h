@@ -1,4 +1,4 @@
-// Replaces all that a local cluster stores: by nothing, or by a saved state. No node may run meanwhile.
+// Empties a local cluster, or replaces its data with a saved state. No node may run meanwhile.
 #pragma once
 
 #include <string>
@@ -11,13 +11,13 @@ namespace asterism {
 inline std::string unfinished_path(const std::string& data) { return data + "/unfinished"; }
 inline std::string states_folder(const std::string& data) { return data + "/states"; }
 
-/// Errors: already_exists if a node runs that no signal of this process reaches, as in a container.
+/// Errors: already_exists if a node runs where this process cannot signal it, as in a container.
 Status check_none_runs_elsewhere(const std::vector<NodeConfig>& firsts);
-/// Copies the data of all nodes to the state of that name, which it replaces. Errors: io.
+/// Saves the data of all nodes as the state `name`, replacing any state of that name. Errors: io.
 Status save_state(const std::string& data, const std::string& name);
-/// Errors: not_found; invalid_argument if the cluster has other nodes now.
+/// Checks that the saved state can be loaded. Errors: not_found; invalid_argument if the cluster has other nodes now.
 Status check_state(const std::string& data, const std::string& name);
-/// With an empty `state`, the nodes then found a new cluster. Errors: io.
+/// Loads the saved `state`. If `state` is empty, deletes the data, and the nodes found a new cluster. Errors: io.
 Status replace_data(const std::string& data, const std::string& state);
 /// Completes a replacement that was interrupted, or empties a cluster whose --init has not ended. Errors:
 /// already_exists if a node runs; io.

@@ -1,4 +1,4 @@
-// What the replicas of `asterism serve` tell one another before they are members, and what a new one concludes from it.
+// What replicas of `asterism serve` tell one another before they are members, and how a new replica acts on that.
 #pragma once
 
 #include <optional>
@@ -15,9 +15,9 @@ struct Greeting {
   std::vector<std::string> peers;  // the names of the nodes in its --peers, ascending
   /// Empty if the sender's folder has never belonged to a cluster.
   std::string cluster_name;
-  /// If the sender is one of them.
+  /// The cluster's founders. Empty unless the sender is one of them.
   std::vector<MemberConfig> founders;
-  /// The first nodes of the machines that are members or join. Empty while the sender does not serve.
+  /// The first node of each machine that is a member or is joining. Empty while the sender does not serve.
   std::vector<MemberConfig> members;
   bool has_served = false;
 };
@@ -30,17 +30,18 @@ Result<Greeting> parse_greeting(std::string_view json);
 struct ReplicaStep {
   enum class Kind : uint8_t { wait, ask_to_join, start };
   Kind kind = Kind::wait;
-  std::string waits_for{};  // in words
-  size_t peer = 0;          // whom to ask
-  /// To start with. The seeds have the replica itself.
+  std::string waits_for{};  // what the replica waits for, in words
+  size_t peer = 0;          // the index of the peer to ask
+  /// For Kind::start: the cluster to start in. The seeds include the replica itself.
   std::string cluster_name{};
   std::vector<MemberConfig> seeds{};
   bool joined = false;
 };
 
-/// `answers`: one for each of `own.peers`, and none where a peer is silent or the replica itself. Only the first peer
-/// founds a cluster, under `new_name`, and only if all other peers have none. They then find themselves among its
-/// founders, like a founder that has lost its disk. The engine tells these two apart (engine/cluster/founding.h).
+/// `answers` has an entry for each of `own.peers`, empty for a silent peer and for the replica itself. Only the first
+/// peer founds a cluster, named `new_name`, and only if no other peer has one. The others then find themselves among
+/// the founders, as does a founder that has lost its disk. The engine tells these cases apart
+/// (engine/cluster/founding.h).
 ReplicaStep next_replica_step(const Greeting& own, const std::vector<std::optional<Greeting>>& answers,
                               const std::string& new_name);
 

@@ -1,4 +1,4 @@
-// One replica of `asterism serve`: who it is, and its folder, as its options and the machine say.
+// The identity and the folder of one replica of `asterism serve`, derived from its options and from the machine.
 #pragma once
 
 #include <map>
@@ -23,15 +23,15 @@ struct Replica {
   /// Errors: invalid_argument naming the option; io.
   static Result<Replica> prepare(const ReplicaOptions& options);
 
-  /// Makes it the member of its name among these seeds, and writes node.toml if that changes.
+  /// Takes the replica's id and place from the seed of its name, and writes node.toml if the configuration changes.
   Status enter(std::string cluster_name, std::vector<MemberConfig> seeds, bool joined);
-  /// Without the members, which only a running node knows.
+  /// Returns the replica's greeting without `members`, which only a running node knows.
   Greeting greeting() const;
 
   /// Has no seeds while the folder belongs to no cluster.
   NodeConfig config;
-  bool has_left = false;                     // its cluster, whose name it keeps
-  std::map<std::string, std::string> peers;  // their hosts, by the names of their nodes
+  bool has_left = false;                     // the replica has left its cluster, but keeps the cluster's name
+  std::map<std::string, std::string> peers;  // the host of each peer, by node name
   Address greeting_address, probe_address;
 };
 

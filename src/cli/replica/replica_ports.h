@@ -1,5 +1,5 @@
-// The two ports that a replica serves from its first moment, also while it has no node: one for an orchestrator's
-// probes, in plain HTTP, and one for greetings, on which both ends show certificates of the secret's authority.
+// The two ports that a replica serves from the start, even before its node runs: one for an orchestrator's probes, in
+// plain HTTP, and one for greetings, where both ends show certificates of the authority derived from the secret.
 #pragma once
 
 #include <memory>
@@ -21,11 +21,11 @@ class ReplicaPorts {
 
   /// Errors: already_exists where a port is in use; invalid_argument for the certificate.
   Status listen();
-  /// The answer of the peer of that name. With `asks_to_join`, its node also begins the join of this replica.
+  /// Greets `peer` and returns its answer. With `asks_to_join`, the peer's node also begins to add this replica.
   Task<Result<Greeting>> greet(std::string peer, bool asks_to_join);
-  /// What /readyz says while there is no node.
+  /// Sets the reason that /readyz gives while no node runs.
   void set_unready(std::string why) { why_unready_ = std::move(why); }
-  /// For ServingNode::run_beside(): the ports speak for the node until the task is destroyed.
+  /// For ServingNode::run_beside(): the ports answer with the node's state until the task is destroyed.
   Task<void> speak_for(Node& node);
 
  private:
