@@ -3,10 +3,10 @@
 
 namespace asterism {
 
-/// A service sets it for each large piece of a stream. The node clears it (node/memory_governor.h).
+/// A service sets this flag for each large piece of a stream. The node clears it (node/memory_governor.h).
 inline constinit thread_local bool has_passed_bulk_data = false;
 
-/// Null unless the program has such an allocator.
+/// Tells the allocator whether to keep freed memory longer. Null unless the program's allocator can do that.
 inline constinit void (*keep_freed_memory)(bool keeps) = nullptr;
 
 }  // namespace asterism

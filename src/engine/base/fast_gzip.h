@@ -1,4 +1,4 @@
-// gzip's format (RFC 1952) for gigabytes, by ISA-L: several times as fast as gzip.h, for somewhat more bytes. Pure.
+// gzip (RFC 1952) for gigabytes, using ISA-L: several times as fast as gzip.h, with somewhat larger output. Pure.
 #pragma once
 
 #include <memory>
@@ -10,7 +10,7 @@ struct inflate_state;
 
 namespace asterism {
 
-/// Members that follow one another are one file of gzip. `plain` has less than 2 GiB.
+/// Compresses `plain`, which must be under 2 GiB, to one gzip member. Concatenated members form a valid gzip file.
 Bytes gzip_member(BytesView plain);
 
 /// Inflates any number of members, which come in pieces that may end anywhere.
@@ -19,9 +19,9 @@ class GzipReader {
   GzipReader();
   ~GzipReader();
 
-  /// Only at first, and when read() has given nothing. The piece has less than 4 GiB.
+  /// Supplies the next input, under 4 GiB. Call it only at the start, or after read() has returned nothing.
   void feed(Bytes piece);
-  /// Empty if it needs the next piece. Errors: corrupt.
+  /// Returns the next inflated bytes, or nothing if the reader needs the next piece. Errors: corrupt.
   Result<Bytes> read(size_t bytes_max);
   /// Whether all that was read so far ends with a whole member, whose checksum was right.
   bool is_whole() const;
@@ -29,7 +29,7 @@ class GzipReader {
  private:
   const std::unique_ptr<inflate_state> state_;
   Bytes piece_;
-  size_t taken_ = 0;  // of piece_
+  size_t taken_ = 0;  // the bytes of piece_ that are consumed
 };
 
 }  // namespace asterism

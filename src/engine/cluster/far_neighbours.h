@@ -1,11 +1,11 @@
-// For which nodes bulk data crosses the link between the sides of a stretched cluster only once.
+// Finds the pairs of nodes for which bulk data needs to cross the link of a stretched cluster only once.
 #pragma once
 
 #include "engine/cluster/cluster_state.h"
 
 namespace asterism {
 
-/// Whether `a` and `b` stand on one side, and `sender` does not. All nodes of a stretched cluster can forward.
+/// Whether `a` and `b` are in one datacenter, and `sender` in another. All nodes of a stretched cluster can forward.
 inline bool are_far_neighbours(const ClusterState& cluster, NodeId sender, NodeId a, NodeId b) {
   if (!cluster.stretch().is_on()) return false;
   const NodeInfo *own = cluster.node(sender), *one = cluster.node(a), *other = cluster.node(b);

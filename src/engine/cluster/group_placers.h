@@ -11,7 +11,7 @@
 
 namespace asterism {
 
-/// Chooses members for replicas, and counts what each holds.
+/// Chooses the members that get replicas, and counts the replicas that each member holds.
 class ReplicaPlacer {
  public:
   ReplicaPlacer(const GroupMap::Members& members, std::map<NodeId, size_t> held, MemberRules rules = {})
@@ -34,7 +34,7 @@ class ReplicaPlacer {
     }
   }
 
-  /// See fit_quota(). The group's replicas, and those that are away, are taken before other nodes.
+  /// Applies fit_quota() to `nodes`. It prefers the group's replicas, including those that are away, to other nodes.
   void fit(std::vector<NodeId>& nodes, const GroupInfo& group, const GroupMap::Quota& quota,
            const std::vector<NodeId>& down = {}) {
     std::vector<NodeId> former = group.replicas;
@@ -46,7 +46,7 @@ class ReplicaPlacer {
     nodes = std::move(fitted);
   }
 
-  /// Drops the most crowded replicas beyond that number; of equals, the last.
+  /// Drops the most crowded replicas until `copies` are left. A tie drops the last one.
   void trim(std::vector<NodeId>& replicas, size_t copies) {
     while (replicas.size() > copies) {
       const auto crowded = [&](NodeId node) { return crowding(node, replicas, members_); };
@@ -56,7 +56,7 @@ class ReplicaPlacer {
     }
   }
 
-  /// Moves no more replicas than it must, because they stay where they are when the other members return.
+  /// Moves replicas off `down` nodes, but only until a majority is up: they do not move back when those nodes return.
   void keep_majority_up(std::vector<NodeId>& replicas, const std::vector<NodeId>& down) {
     for (const NodeId node : down) {
       if (2 * without(replicas, down).size() > replicas.size()) return;
@@ -74,7 +74,7 @@ class ReplicaPlacer {
     while (const auto better = better_spread(candidates_, replicas, members_, by_load())) move(replicas, *better);
   }
 
-  /// The replica on the busiest of the `givers` that can move there without harm to the spread; 0 where there is none.
+  /// Returns the busiest of the `givers` whose replica can move to `newcomer` without harm to the spread, or 0.
   NodeId busiest_for(NodeId newcomer, const std::vector<NodeId>& replicas, const std::vector<NodeId>& givers) const {
     NodeId busiest;
     for (NodeId node : givers) {
@@ -99,7 +99,7 @@ class ReplicaPlacer {
     by_load_.emplace(held, node);
   }
 
-  /// That of one more copy in the best rack, whether or not a machine is free there.
+  /// Returns the crowding that one more replica would have in the best rack, whether or not a machine is free there.
   Crowding least_crowding(const std::vector<NodeId>& replicas) const {
     std::vector<const NodePlace*> taken;
     for (const NodeId node : replicas) taken.push_back(&members_.at(node));
@@ -115,7 +115,7 @@ class ReplicaPlacer {
     return least;
   }
 
-  /// As least_crowded() by load, which mostly takes a look at a few members only.
+  /// Returns the same member as least_crowded() by load, but usually examines only a few members.
   NodeId least_crowded_member(const std::vector<NodeId>& replicas) const {
     const Crowding least = least_crowding(replicas);
     for (const auto& [held, node] : by_load_)
@@ -127,7 +127,7 @@ class ReplicaPlacer {
     return [this](NodeId node) { return held(node); };
   }
 
-  /// The rule without MemberRules::spreads_groups, to which a datacenter is no more than its racks.
+  /// Chooses a member when MemberRules::spreads_groups is off. This rule considers racks, but not datacenters.
   NodeId in_new_rack(const std::vector<NodeId>& replicas) const {
     NodeId best;
     std::tuple<bool, size_t> best_rank{};
@@ -151,14 +151,14 @@ class ReplicaPlacer {
 /// Counts the groups that each member shall lead.
 class LeaderPlacer {
  public:
-  /// Both must outlive it.
+  /// Both arguments must outlive the placer.
   LeaderPlacer(const GroupMap& groups, const GroupMap::Members& members) : groups_(groups), members_(members) {}
 
   void add(std::string_view scope, NodeId leader) { count(scope, leader, +1); }
   void remove(std::string_view scope, NodeId leader) { count(scope, leader, -1); }
 
-  /// Puts first the replica at the group's home that leads the fewest groups of the scope, then of all. The present
-  /// leader wins a tie.
+  /// Chooses the leader and puts it first: the replica in the group's home that leads the fewest groups of the scope,
+  /// then the fewest of all groups. The present leader wins a tie.
   void choose_anew(const GroupInfo& group, std::vector<NodeId>& replicas) {
     const std::string_view scope = group.scope;
     const NodeId present = group.replicas.empty() ? NodeId{} : group.replicas.front();

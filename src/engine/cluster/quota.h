@@ -1,4 +1,4 @@
-// Chooses the nodes of a group that must have so many replicas in each datacenter. Pure.
+// Chooses the nodes of a group that needs a given number of replicas in each datacenter. Pure.
 #pragma once
 
 #include "engine/cluster/group_map.h"
@@ -12,7 +12,7 @@ std::vector<NodeId> fit_quota(const std::vector<NodeId>& nodes, const std::vecto
                               const GroupMap::Quota& quota, const NodePlaces& members, const std::vector<NodeId>& down,
                               const NodeRank& rank);
 
-/// Those of the nodes that are members in the datacenter, in their order.
+/// Returns those of `nodes` that are members in the datacenter, in their order.
 std::vector<NodeId> nodes_in(const std::string& datacenter, std::vector<NodeId> nodes, const NodePlaces& members);
 
 }  // namespace asterism

@@ -1,4 +1,4 @@
-// Which process is a member: the rules by which a node tells a member that has moved from a copy of it
+// Decides which process is a member: the rules by which a node distinguishes a moved member from a copy of it
 // (docs/internals/addresses.md).
 #pragma once
 
@@ -14,12 +14,12 @@ inline Address address_of(const rpc::Residence& residence) {
   return {residence.host(), static_cast<uint16_t>(residence.port())};
 }
 
-/// The residence of a process that starts on the disk of `before`, whose write-ahead log it found to end at `log_end`.
-/// `before` is empty for a new disk.
+/// Returns the residence of a process that starts on the disk of `before`, and has found the write-ahead log to end at
+/// `log_end`. `before` is empty for a new disk.
 rpc::Residence next_residence(const rpc::Residence& before, uint64_t log_end, const Address& address, Random& random);
 
-/// Whether what is `known` of a member proves `claimed` to be a copy: its disk has been replaced, or the member has
-/// started again or written since the copy was taken. Never at the known address, where only one process can listen.
+/// Whether what is `known` of a member proves `claimed` to be a copy: the member has a new disk, or has restarted or
+/// written since the copy was taken. Always false at the known address, where only one process can listen.
 bool is_outdated(const rpc::Residence& claimed, const rpc::Acquaintance& known);
 
 /// Notes that `claimed` has run at the same time as the member, so that it and its later lives are outdated.

@@ -27,19 +27,20 @@ struct Stretch {
   bool operator==(const Stretch&) const = default;
 };
 
-/// Enters a phase. The present phase again places the groups anew: while a side is out, with a further replica each.
+/// A command that enters a phase. Repeating the present phase places the groups anew; while a side is out, that adds a
+/// replica to each group.
 struct StretchStep {
   Stretch::Phase phase = Stretch::Phase::off;
-  uint64_t since = 0;          // Stretch::since as the sender knows it: a step of an outdated view is refused
-  std::string side{};          // that goes out
-  std::vector<NodeId> down{};  // they get no new replicas, as far as there are others
+  uint64_t since = 0;          // Stretch::since as the sender knows it; the command is refused if that is outdated
+  std::string side{};          // the side that goes out
+  std::vector<NodeId> down{};  // these nodes get new replicas only if no others can
   bool drops_down = false;     // when a side goes out: the groups go on without their replicas on `down` too
 };
 
-/// Where groups are led.
+/// The datacenter in which groups have their leaders.
 struct Home {
   std::string datacenter{};  // empty: anywhere
-  bool keeps_all = false;    // all replicas lie there
+  bool keeps_all = false;    // all replicas stay in that datacenter, not only the leader
   bool operator==(const Home&) const = default;
 };
 

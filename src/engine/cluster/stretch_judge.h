@@ -8,21 +8,21 @@
 
 namespace asterism {
 
-/// Made anew whenever its node becomes the leader of the metadata log.
+/// A node creates a new judge whenever it becomes the leader of the metadata log.
 class StretchJudge {
  public:
-  /// A side goes out when it has stopped a group for so long.
+  /// A side goes out when some group has had no live replica there for this long.
   static constexpr Duration out_after = 3s;
-  /// It is filled again when all its machines have been up for the first time, or enough of them for the second.
+  /// A side is filled again once all its machines have been up for `back_after`, or enough for `partly_back_after`.
   static constexpr Duration back_after = 2s, partly_back_after = 20s;
-  /// A permission to elect without it has run out by then (GroupKeeper): 5 s for the barrier, and 2.4 s at Raft's
-  /// highest pace. Only afterwards may the other side go out.
+  /// The least time for refilling a side; only then may the other side go out. It outlasts any permission to elect
+  /// without the returning side (GroupKeeper): 5 s for the barrier, and 2.4 s at Raft's highest pace.
   static constexpr Duration filling_lasts = 10s;
 
-  /// `reinforce_after`: when a side has been out for so long, the groups get a third replica on the other.
+  /// `reinforce_after`: when a side has been out for this long, the groups get a third replica on the other side.
   explicit StretchJudge(Duration reinforce_after) : reinforce_after_(reinforce_after) {}
 
-  /// The step that is due. One to the phase `whole` must still wait for all data outside groups.
+  /// Returns the step that is due, if any. Before a step to `whole`, the caller must wait for all data outside groups.
   std::optional<StretchStep> look(const ClusterState& cluster, const ClusterState::NodeTest& is_up, Instant now);
 
  private:

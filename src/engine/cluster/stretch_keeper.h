@@ -5,8 +5,8 @@
 
 namespace asterism {
 
-/// Acts while the member leads the metadata log, by StretchJudge, and never ends. It costs nothing in a cluster that is
-/// not stretched. `has_all_copies`: whether the data outside groups is on both sides.
+/// Proposes StretchJudge's steps while the member leads the metadata log, and never returns. It costs nothing in a
+/// cluster that is not stretched. `has_all_copies`: whether the data outside groups is on both sides.
 Task<void> keep_stretch(Member& member, Duration reinforce_after, std::function<Task<bool>()> has_all_copies);
 
 }  // namespace asterism

@@ -1,4 +1,4 @@
-// Lets one side of a stretched cluster go on, on an operator's word that the other is off
+// Lets one side of a stretched cluster continue alone, once an operator has confirmed that the other side is off
 // (docs/internals/stretched-clusters.md).
 #pragma once
 
@@ -8,9 +8,9 @@ namespace asterism {
 
 struct TakeoverPlan {
   std::string side{}, other{};
-  std::vector<NodeId> survivors{};  // of `side`, and the witness if it answers
-  std::vector<NodeId> missing{};    // of `side`
-  /// Why acknowledged writes may be lost, or stay out of reach. Empty where the side has everything.
+  std::vector<NodeId> survivors{};  // the nodes of `side` that answer, and the witness if it does
+  std::vector<NodeId> missing{};    // the nodes of `side` that do not answer, and the witness if it does not
+  /// Reasons why acknowledged writes may be lost or stay unreachable. Empty if `side` has all writes.
   std::vector<std::string> risks{};
 };
 
@@ -20,11 +20,11 @@ class Takeover {
   /// Registers its RPC handlers. The member must be stopped before this is destroyed.
   explicit Takeover(Member& member);
 
-  /// For this node's side. Asks all nodes, and changes nothing. `belongs_to_node`: whether a group is of no use without
-  /// its node. Errors: invalid_argument saying why the side cannot take over.
+  /// Plans a takeover by this node's side. Asks all nodes, and changes nothing. `belongs_to_node`: whether a group is
+  /// of no use without its node. Errors: invalid_argument saying why the side cannot take over.
   Task<Result<TakeoverPlan>> plan(const Health& names, std::function<bool(const GroupInfo&)> belongs_to_node);
-  /// Completes when the groups go on. It loses writes only if the plan has risks. After an error, plan and carry out
-  /// again. Errors: invalid_argument, timeout, and those of RPC.
+  /// Takes over, and completes when the groups work again. Writes can be lost only if the plan has risks. After an
+  /// error, call plan() and carry_out() again. Errors: invalid_argument, timeout, and those of RPC.
   Task<Status> carry_out(TakeoverPlan plan, Instant deadline);
 
  private:

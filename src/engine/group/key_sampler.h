@@ -16,8 +16,8 @@ class KeySampler {
 
   explicit KeySampler(uint64_t one_in) : one_in_(one_in) {}
 
-  /// Called for each request. If so, the caller passes it to add().
-  /// By a hash, since clients that send their requests in a cycle would always be sampled at the same one.
+  /// Counts a request, and returns whether to sample it; if so, the caller passes it to add(). A hash decides, because
+  /// a fixed interval would always hit the same request of a client that sends its requests in a cycle.
   bool takes_next() { return xxh3(BytesView(), ++requests_) % one_in_ == 0; }
 
   void add(std::optional<BytesView> key, Instant now) {
@@ -37,7 +37,7 @@ class KeySampler {
   Activity activity(Instant now) const {
     const double samples_per_s = samples_.per_second(now);
     Activity found{.requests_per_s = samples_per_s * static_cast<double>(one_in_)};
-    // A few samples say nothing of their keys.
+    // Too few samples cannot show which keys are hot.
     if (samples_per_s < 2) return found;
     for (const Candidate& each : candidates_)
       if (const double share = each.samples.per_second(now) / samples_per_s;
@@ -51,7 +51,7 @@ class KeySampler {
  private:
   static constexpr size_t candidates_max = 32, reported_keys_max = 3;
   static constexpr double reported_share_min = 0.05;
-  /// Among few samples, any one has a large share.
+  /// A key needs this many samples to be reported, because among few samples every key has a large share.
   static constexpr uint64_t reported_count_min = 4;
 
   struct Candidate {

@@ -7,12 +7,12 @@
 
 namespace asterism {
 
-/// Calls `each` with the numbers below `count` in their order, and has at most `at_once` calls under way. Cancelling it
-/// cancels them.
+/// Calls `each` with the numbers below `count` in order, with at most `at_once` calls in flight. Cancelling the task
+/// cancels the calls.
 Task<void> in_parallel(size_t count, size_t at_once, std::function<Task<void>(size_t)> each);
 
-/// The same for calls that yield an `expected<void, …>`. None begins after the first error, which is the outcome once
-/// the others have ended.
+/// Like in_parallel(), for calls that return an `expected<void, …>`. After the first error it starts no more calls,
+/// waits for those in flight, and returns that error.
 template <class Outcome>
 Task<Outcome> in_parallel_until_error(size_t count, size_t at_once, std::function<Task<Outcome>(size_t)> each) {
   Outcome outcome;

@@ -1,4 +1,4 @@
-// Has mimalloc return freed memory to the system. Only the program has it. See docs/internals/building.md#allocator.
+// Makes mimalloc return freed memory to the system. Only the program uses it. See docs/internals/building.md#allocator.
 #pragma once
 
 namespace asterism {

@@ -1,5 +1,5 @@
-// Lets all processes of a machine serve one port. One listens, and deals the accepted sockets out in turn, by
-// SCM_RIGHTS. With SO_REUSEPORT, a second cluster on the same port would take half of the clients in silence.
+// Lets all processes of a machine serve one port. One process listens, and passes the accepted sockets round-robin, by
+// SCM_RIGHTS. With SO_REUSEPORT, a second cluster on the same port would silently take half of the clients.
 #pragma once
 
 #include <functional>
@@ -10,11 +10,11 @@ namespace asterism {
 
 class RealCore;
 
-/// Its listeners keep one connection for each that they give to each of the folders' processes. They also keep those
-/// of a process that does not listen on the port, or lags in taking them.
+/// Returns a network whose listeners share connections evenly between this process and those of `folders`. This process
+/// also keeps the share of a process that does not listen on the port, or is slow to accept.
 std::unique_ptr<Network> make_dealing_network(RealCore& core, std::vector<std::string> folders);
-/// Its listeners get their connections from the dealing process, through a Unix socket in the folder. Those for which
-/// `is_own_port` is true are ordinary ones.
+/// Returns a network whose listeners get their connections from the dealing process, through a Unix socket in `folder`.
+/// On ports for which `is_own_port` is true, it listens in the ordinary way.
 std::unique_ptr<Network> make_taking_network(RealCore& core, std::string folder,
                                              std::function<bool(uint16_t)> is_own_port);
 

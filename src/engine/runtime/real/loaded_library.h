@@ -1,4 +1,4 @@
-// A shared library of other makers that a process of its own loads, and files in memory for it.
+// Loads a third-party shared library in a dedicated process, and provides in-memory files for the library.
 #pragma once
 
 #include <functional>
@@ -8,28 +8,28 @@
 
 namespace asterism {
 
-/// It is never unloaded.
+/// The library is never unloaded.
 class LoadedLibrary {
  public:
-  /// Errors: not_found, with the loader's words.
+  /// Errors: not_found, with the dynamic loader's message.
   static Result<LoadedLibrary> load(const std::string& path);
 
-  /// Null if it has none of that name.
+  /// Returns the function's address, or null if the library has no such function.
   void* function(const char* name) const;
 
-  /// Fills some of `into` from that offset of the file on, and returns how much. An error is EIO for the library.
+  /// Reads from `offset` of the file into `into`, and returns the byte count. The library sees an error as EIO.
   using Read = std::function<Result<size_t>(uint64_t offset, std::span<char> into)>;
-  /// From now on the library's pread() within this file, by any descriptor, calls `read` instead. It replaces the
-  /// function in the library's table of imports. Call it once in a process. Errors: unsupported, io.
+  /// Makes the library's pread() calls on this file, through any descriptor, call `read` instead, by patching the
+  /// library's import table. Call it once in a process. Errors: unsupported, io.
   Status redirect_reads(int descriptor, Read read) const;
 
  private:
   void* handle_ = nullptr;
 };
 
-/// The descriptor of a new, empty file without a name. Errors: io.
+/// Creates an empty, anonymous file in memory, and returns its descriptor. Errors: io.
 Result<int> make_memory_file();
-/// Its first bytes take no memory any more, and read as zeros.
+/// Frees the memory of the file's first `bytes` bytes, which then read as zeros.
 void free_memory_file_start(int descriptor, uint64_t bytes);
 
 }  // namespace asterism

@@ -1,13 +1,13 @@
-// Connections to the nodes of a cluster, whose names lead to other addresses from time to time.
+// Connects to the nodes of a cluster by host names, whose addresses may change.
 #pragma once
 
 #include "engine/runtime/real/core.h"
 
 namespace asterism {
 
-/// `within`, but that connect() also takes names, and looks them up each time. One lookup of a name is in flight at
-/// most. Meanwhile, and if it fails, the name's last addresses are used. Of several addresses, each call tries the next
-/// one. Errors: also not_found. The arguments must outlive the result.
+/// Wraps `within` so that connect() also takes host names, and resolves them each time. At most one lookup of a name is
+/// in flight. Meanwhile, and if it fails, the name's last addresses are used. Successive calls rotate through the
+/// addresses. Errors: also not_found. The arguments must outlive the result.
 std::unique_ptr<Network> make_peer_network(RealCore& core, Network& within);
 
 }  // namespace asterism

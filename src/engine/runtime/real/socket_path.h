@@ -7,7 +7,7 @@
 
 namespace asterism {
 
-/// The address of a unix socket has 108 bytes: the folder is named by a descriptor, so that paths may be longer.
+/// A Unix socket's address has at most 108 bytes. To allow longer paths, `name` refers to the folder by a descriptor.
 struct SocketPath {
   explicit SocketPath(const std::string& path)
       : folder(::open(path.substr(0, path.rfind('/') + 1).c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC)),
