@@ -6,8 +6,8 @@
 
 namespace asterism {
 
-/// Maps and normalizes the password. One that is no UTF-8, or of which nothing would be left, stays as it is. It does
-/// not look for prohibited characters: clients send such a password unprepared, or not at all.
+/// Maps and normalizes the password. Returns it unchanged if it is not UTF-8, or if nothing would be left of it.
+/// Prohibited characters are not checked: clients send such a password unprepared, or not at all.
 std::string saslprep(std::string_view password);
 
 }  // namespace asterism

@@ -7,9 +7,9 @@
 
 namespace asterism {
 
-/// The services in the freshest node's answer to GET /busiest. None if it does not answer.
+/// Sends GET /busiest to the node with the freshest status, and returns the services. Empty if it does not answer.
 boost::json::array ask_busiest(const std::vector<NodeAnswer>& answers);
-/// Two lines for each service.
+/// Formats two lines of text for each service.
 std::vector<std::string> busiest_lines(const boost::json::array& services);
 
 }  // namespace asterism

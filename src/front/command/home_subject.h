@@ -1,4 +1,4 @@
-// What one service lets `asterism datacenter home` give a home of its own.
+// Something of a service, such as a topic, to which `asterism datacenter home` can give a home of its own.
 #pragma once
 
 #include <boost/json/object.hpp>
@@ -10,9 +10,9 @@
 namespace asterism {
 
 struct HomeSubject {
-  const char* option;  // takes its name
+  const char* option;  // the option that takes the subject's name, such as --topic
   const char* help;
-  /// The members that say to `/datacenters/home` what is meant. It may ask the cluster in the folder `data`.
+  /// Returns the JSON members that identify the subject to `/datacenters/home`. May ask the cluster in folder `data`.
   Result<boost::json::object> (*find)(const std::string& data, const std::string& name);
 };
 

@@ -10,7 +10,7 @@
 namespace asterism {
 
 struct InitPart {
-  std::string_view name;  // of a file or folder in it
+  std::string_view name;  // the name of a file or folder in the --init folder
   /// Applies that file or folder to the cluster in `data`. Errors name the file, and the line where it is known.
   Status (*apply)(const std::string& data, const std::string& path);
 };
@@ -18,15 +18,15 @@ struct InitPart {
 /// Each service adds its part with its commands, and the parts are applied in that order.
 std::vector<InitPart>& init_parts();
 
-/// Runs a command of this program, such as {"fs", "put"}, on the cluster in `data`. Its error gets `place` in front,
-/// unless it names that already.
+/// Runs a command of this program, such as {"fs", "put"}, on the cluster in `data`. Prefixes an error message with
+/// `place`, unless the message contains it already.
 Status run_init_command(const std::string& data, const std::string& place, std::vector<std::string> command,
                         const std::vector<std::string>& arguments, const std::string& input = "/dev/null");
 
 /// Visits the paths in a folder in the order of their names, without hidden ones such as .gitkeep.
 Status for_each_init_path(const std::string& folder, const std::function<Status(const std::string&)>& visit);
 
-/// The same without a README.md. Errors also: invalid_argument for a script or a compressed file.
+/// Like for_each_init_path(), but skips README.md. Errors also: invalid_argument for a script or a compressed file.
 Status for_each_init_text(const std::string& folder, const std::function<Status(const std::string&)>& visit);
 
 inline std::string last_part_of(const std::string& path) { return path.substr(path.rfind('/') + 1); }

@@ -8,8 +8,8 @@
 
 namespace asterism {
 
-/// `input`: a file for its standard input. Its standard output is dropped. Errors: io, with the end of what it wrote to
-/// standard error.
+/// The program reads the file `input` as its standard input, and its standard output is dropped. Errors: io, with the
+/// end of what the program wrote to standard error.
 Status run_program(const std::string& program, std::vector<std::string> arguments,
                    const std::string& input = "/dev/null");
 

@@ -15,24 +15,24 @@ class FileDescriptor;
 
 namespace asterism {
 
-/// Any thread may read it.
+/// Any thread may read a schema.
 class ProtobufSchema {
  public:
-  /// Of messages within messages, and of the values of options.
+  /// The deepest nesting of messages, and of the values of options.
   static constexpr size_t depth_max = 32;
   static constexpr size_t full_name_bytes_max = 512, ranges_max = 1000;
 
-  /// Each text is a .proto file, or a FileDescriptorProto in base64, and comes before those that import it by its name.
-  /// The last one is the schema, and needs no name. Google's well-known types and Confluent's need no text. Any bytes
-  /// may be given. Errors: invalid_argument.
+  /// Each text is a .proto file or a FileDescriptorProto in base64, and precedes the texts that import it by its name.
+  /// The last text is the schema itself, and needs no name. Google's well-known types and Confluent's need no text. The
+  /// input may be untrusted. Errors: invalid_argument.
   static Result<ProtobufSchema> parse(std::span<const std::string> texts, std::span<const std::string> names);
-  /// Whether the text is not a .proto file.
+  /// Whether the text looks like a FileDescriptorProto in base64, and not like a .proto file.
   static bool is_serialized(std::string_view text);
 
   const google::protobuf::FileDescriptor& file() const { return *file_; }
-  /// The .proto file, without comments. It is the same for both forms of a schema.
+  /// Returns the schema as a .proto file without comments, whichever form it was parsed from.
   std::string text() const;
-  /// The other form.
+  /// Returns the schema as a FileDescriptorProto in base64.
   std::string serialized() const;
 
  private:

@@ -6,10 +6,10 @@
 
 namespace asterism::group_set {
 
-/// The leader of the metadata log does it unasked. Every step may be repeated, by any node. Used by one core.
+/// The leader of the metadata log grows the set by itself. Any node may repeat any step. Used by one core.
 class Growth {
  public:
-  /// All must outlive it.
+  /// The arguments must outlive this object.
   Growth(Member& member, const GroupSet::Options& options, DirectorySection& directory, Caller& caller);
 
   /// See GroupSet::grow_to().
@@ -29,8 +29,8 @@ class Growth {
   const GroupSet::Options& options_;
   DirectorySection& directory_;
   Caller& caller_;
-  /// The count and the version of the members for which this node has spread the leaders. It does that once, so that
-  /// it does not undo what is balanced by load.
+  /// The group count and the membership version for which this node last spread the leaders. It spreads them once for
+  /// each such pair, so that it does not undo the balancing by load.
   std::pair<uint32_t, uint64_t> spread_for_;
   TaskGroup tasks_;
 };

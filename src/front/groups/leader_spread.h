@@ -5,9 +5,9 @@
 
 namespace asterism::group_set {
 
-/// Each member that leads none of the groups gets one from a member that leads several: by an exchange among its
-/// replicas if it can, or else as a replica in the leader's place. A leader stays in its datacenter, and groups that
-/// are assigned stay as they are. No group may be moving.
+/// Each member that leads none of the groups gets one from a member that leads several. If it has a replica of the
+/// group, the two swap roles; otherwise it replaces the leader's replica. Leadership stays in its datacenter, and
+/// assigned groups stay as they are. No group may be moving.
 std::vector<GroupPlacement> spread_leaders(std::vector<const GroupInfo*> groups, const NodePlaces& members);
 
 }  // namespace asterism::group_set

@@ -5,13 +5,13 @@
 
 namespace asterism::defect {
 
-/// A change of what was copied already does not reach the new group.
+/// A change to a record that was already copied does not reach the new group.
 inline constexpr Defect split_without_changes{"split_without_changes"};
 /// The new group gets no timers.
 inline constexpr Defect split_without_timers{"split_without_timers"};
 /// A group takes the commands of a node that does not know of its split.
 inline constexpr Defect serve_after_split{"serve_after_split"};
-/// A node sends the commands that a group has refused for its split behind later ones.
+/// A node resends the commands that a group refused because of its split after later commands, not before them.
 inline constexpr Defect reorder_after_split{"reorder_after_split"};
 /// The group that a queue moves to deletes its unacknowledged messages.
 inline constexpr Defect split_without_deliveries{"split_without_deliveries"};

@@ -1,5 +1,5 @@
 // Both ends of a split in a group's map (docs/internals/group-splits.md): the parent sends its records and timers
-// through its outbox, and after them every change of what it has sent.
+// through its outbox, and then every change to those that it has sent.
 #pragma once
 
 #include "engine/base/time.h"
@@ -10,7 +10,7 @@ namespace asterism::group_set {
 
 class Copy;
 
-/// The service's records and the timers are changed through it. Errors of all functions: corrupt, io.
+/// All changes to the service's records and to the timers go through this map. Errors of all functions: corrupt, io.
 class StoredSplit final : public OrderedMap {
  public:
   /// The references must outlive it.
@@ -23,14 +23,14 @@ class StoredSplit final : public OrderedMap {
   Status write(BytesView key, std::optional<Bytes> value) override;
   Status add(BytesView key, Bytes value) override;
 
-  /// The map is another one.
+  /// Reads the split's state from the map. Call it when the map's content has been replaced.
   Status load();
-  /// None for a group that never splits.
+  /// Returns the group's index (see Splits), or none if the group never splits.
   std::optional<uint32_t> index() const { return index_; }
   uint32_t depth() const { return depth_; }
-  /// Ends the copying.
+  /// Stores a greater depth, and ends the copying.
   Status set_depth(uint32_t depth);
-  /// The group is an added one, and has only a part of its parent's state.
+  /// Whether the group was added by a split, and has received only a part of its parent's state.
   bool is_incomplete() const { return index_ && depth_ < splits_.first_depth_of(*index_); }
 
   // At the parent.
@@ -42,25 +42,25 @@ class StoredSplit final : public OrderedMap {
     Bytes next{};
     bool is_complete = false;
   };
-  /// Adds the next of the service's records that are not copied yet.
+  /// Adds the size of the next batch of the service's uncopied records to `measured`.
   Status measure_some(Measured& measured) const;
   enum class Progress : uint8_t { copied_some, waits, may_cut };
   /// Sends the next records, unless the child lags. The first call begins the split.
   Result<Progress> copy_some();
-  /// Behind each entry. If the outbox is full, the copying begins anew.
+  /// Sends the child an entry's changes; call it after each entry. If the outbox is full, the copying restarts.
   Status send_changes();
   /// After `may_cut`: halves the group's share, and tells the child that it has everything.
   Status cut();
-  /// After `may_cut`: the cut has to wait.
+  /// After `may_cut`: records the time at which the cut first had to wait.
   Status hold_up(WallTime now);
-  /// Since the first hold_up() of this split. None before that.
+  /// Returns the time since the first hold_up() of this split, or none before that call.
   std::optional<Duration> held_up_for(WallTime now) const;
 
   // At the child.
 
   /// Whether a command that was handed over is for receive().
   bool is_copy(BytesView command) const { return index_ && command.starts_with('\0'); }
-  /// Says whether it has completed the group.
+  /// Applies a part of the parent's copy. Returns whether that part has completed the group.
   Result<bool> receive(BytesView command);
 
  private:
@@ -80,8 +80,8 @@ class StoredSplit final : public OrderedMap {
   Bytes copied_to_;
   uint64_t last_copy_ = 0;
   int64_t held_up_us_ = 0;
-  /// The copied keys that the entry has written, each with a digest of its value before. Replicas agree on what has
-  /// changed, but one may write a value again that another knows to be there.
+  /// The copied keys that the current entry has written, each with a digest of its previous value. Replicas agree on
+  /// what has changed, but one replica may rewrite an unchanged value that another skips.
   std::map<Bytes, std::optional<uint64_t>, std::less<>> noted_;
 };
 

@@ -6,7 +6,7 @@
 
 namespace asterism::group_set {
 
-/// Creates the next added group of the set, which has `groups` at first. The leader of the metadata does the rest.
+/// Creates the group `added` in a set that began with `groups` groups. The metadata leader does the rest of the split.
 inline Task<Result<Bytes>> begin_split(Member& member, std::string set, uint32_t groups, uint32_t added) {
   Create create;
   create.mutable_layout()->set_groups(groups);

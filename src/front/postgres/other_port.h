@@ -7,14 +7,14 @@
 
 namespace asterism::postgres_wire {
 
-/// Neighbours::database_feeds derives from it.
+/// Neighbours::database_feeds derives from this class.
 class MissingRelationHints {
  public:
-  /// Gets a relation's name as PostgreSQL's error has it. Yields the hint for a relation of the other service, and else
-  /// an empty text.
+  /// Takes a relation's name as it appears in PostgreSQL's error. Returns a hint if the relation belongs to the other
+  /// service, and else an empty string.
   using FindHint = std::function<std::string(std::string_view relation)>;
 
-  /// The other service sets it when it starts, and resets it when it stops.
+  /// The other service sets this function when it starts, and resets it when it stops.
   FindHint find_hint;
 
  protected:

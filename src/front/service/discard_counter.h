@@ -11,7 +11,7 @@ namespace asterism {
 /// Used by one core.
 class DiscardCounter {
  public:
-  /// The first discard is logged, and then at most one in this time.
+  /// The first discard is logged, and after that at most one in each such interval.
   static constexpr Duration line_every = 1min;
 
   /// `describe` returns what was discarded and why. It is called only if a line is written.

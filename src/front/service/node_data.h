@@ -1,5 +1,5 @@
-// What a service adds to the answer whether a node may be stopped, wiped or removed (node/clearance.h). The node looks
-// after shards and groups itself.
+// A service's part in deciding whether a node may be stopped, wiped or removed (node/clearance.h). The node checks
+// shards and groups itself.
 #pragma once
 
 #include <set>
@@ -14,7 +14,7 @@
 namespace asterism {
 
 namespace defect {
-/// A planted bug: a service believes after a start that its data is on the disk, and looks only much later.
+/// A planted bug: after a start, a service assumes that its data is on the disk, and checks only much later.
 inline constexpr Defect trust_new_disk{"trust_new_disk"};
 /// A planted bug: a node asks no service what is stranded on the nodes that are down.
 inline constexpr Defect overlook_stranded_data{"overlook_stranded_data"};
@@ -23,29 +23,29 @@ inline constexpr Defect trust_remembered_key{"trust_remembered_key"};
 inline constexpr Defect of_disasters[] = {overlook_stranded_data, trust_remembered_key};
 }  // namespace defect
 
-/// A Service derives from it too if it keeps anything on its node's disk that has no replicas, or has them outside
-/// shards and groups. lacks() and only_copies() are about this node alone, and are cancelled if they take long.
+/// A Service also derives from this class if it keeps data on its node's disk that is unreplicated, or replicated
+/// outside shards and groups. lacks() and only_copies() cover this node alone, and are cancelled if they take long.
 class NodeData {
  public:
   struct Lack {
     std::string what;    // follows the node's name: "is starting PostgreSQL"
-    bool lasts = false;  // until an operator acts
+    bool lasts = false;  // the lack remains until an operator acts
   };
-  /// What this node should have and has not, or does not know yet that it has. No other node may go meanwhile.
-  /// `has_lost_disk`: the node stays `rebuilding` until it lacks only what lasts.
+  /// Returns what this node lacks, or has not yet verified that it has. Meanwhile no other node may be stopped or
+  /// wiped. `has_lost_disk`: the node stays `rebuilding` until only lasting lacks remain.
   virtual Task<Result<std::vector<Lack>>> lacks(bool /*has_lost_disk*/) { co_return std::vector<Lack>(); }
 
-  /// What a wipe of this node would lose and no other node knows of, each as an object: "2 Bitcoin wallets".
+  /// Returns what a wipe of this node would lose and no other node knows of, as noun phrases: "2 Bitcoin wallets".
   virtual Task<Result<std::vector<std::string>>> only_copies() { co_return std::vector<std::string>(); }
 
-  /// `thorough` may take a time that grows with the data. `quick` leaves out what would.
+  /// A `thorough` search may take time that grows with the data. A `quick` search skips such work.
   enum class Effort : uint8_t { quick, thorough };
   struct Stranded {
-    std::string things{};  // an object: "3 pieces of coded files"; empty if nothing was found
+    std::string things{};  // a noun phrase: "3 pieces of coded files"; empty if nothing was found
     std::string doubt{};   // why the search may have missed something; empty if it has succeeded
   };
-  /// The data of which these nodes have a part, and which the other nodes that are up cannot read without them. Any
-  /// node answers, by the deadline, also for nodes that are down.
+  /// Finds the data that lies partly on the given nodes, and that the other live nodes cannot read without them. Any
+  /// node can answer, by the deadline, even about nodes that are down.
   virtual Task<Stranded> stranded_without(std::set<NodeId>, Effort, Instant /*deadline*/) { co_return Stranded(); }
 
   /// For `verify --accept-losses`: the service goes on without data that it reports as lost.

@@ -1,5 +1,4 @@
-// The queues of SQS and the topics of SNS as other services send to them. Users and general errors are as in
-// neighbours.h.
+// Lets other services send to SQS queues and SNS topics. Users and general errors are as in neighbours.h.
 #pragma once
 
 #include <vector>
@@ -15,12 +14,12 @@ class QueueAccess {
  public:
   enum class Kind : uint8_t { sqs, sns };
 
-  /// Null where the queues are not built.
+  /// Returns the provider, or null if the queues service is not built.
   static QueueAccess* among(const Neighbours& neighbours) { return dynamic_cast<QueueAccess*>(neighbours.queue_feeds); }
 
-  /// Whether it exists, is not FIFO, and the user may send to it.
+  /// Checks that the queue or topic exists and is not FIFO, and that the user may send to it.
   virtual Task<Status> check_target(std::string user, Kind kind, std::string name) = 0;
-  /// Completes when all are durable. After an error some may have been sent.
+  /// Completes when all messages are durable. After an error some may have been sent.
   virtual Task<Status> send_texts(std::string user, Kind kind, std::string name, std::vector<std::string> texts) = 0;
 
  protected:

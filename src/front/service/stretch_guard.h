@@ -1,4 +1,4 @@
-// What the files have to say before a cluster is stretched over two datacenters.
+// Lets the files service object before a cluster is stretched over two datacenters.
 #pragma once
 
 #include "front/service/neighbours.h"
@@ -8,7 +8,7 @@ namespace asterism {
 /// The provider of Neighbours::files has this interface too.
 class StretchGuard {
  public:
-  /// Null where the files are not built.
+  /// Returns the provider, or null if the files service is not built.
   static StretchGuard* among(const Neighbours& neighbours) { return dynamic_cast<StretchGuard*>(neighbours.files); }
 
   /// Errors: invalid_argument, with what the operator must do first; unavailable, timeout.

@@ -1,4 +1,4 @@
-// Where the partitions of topics are. The log's TopicAccess derives from it too.
+// Tells which nodes lead the partitions of topics. The log service's TopicAccess also derives from this class.
 #pragma once
 
 #include <string>
@@ -9,7 +9,7 @@ namespace asterism {
 
 class TopicPlaces {
  public:
-  /// As this node knows it. None if the partition is unknown, or has no leader.
+  /// Returns the partition's leader as this node knows it. None if the partition is unknown, or has no leader.
   virtual NodeId leader_of(const std::string& topic, int32_t partition) const = 0;
 
  protected:
