@@ -15,30 +15,30 @@ struct Obstacle {
     only_copy,  // the machine has, or may have, data that no other has: it may not be wiped
   };
   Kind kind = Kind::lack;
-  std::string machine;  // empty: it stands in the way of every machine
+  std::string machine;  // if empty, the obstacle blocks every machine
   std::string service, what;
-  bool lasts = false;  // until an operator acts
+  bool lasts = false;  // the obstacle remains until an operator acts
 
   bool operator==(const Obstacle&) const = default;
 };
 
-/// How Obstacle::what ends for a node without a sign of life, and for one that has only missed a call.
+/// The endings of Obstacle::what for a node without a sign of life, and for a node that has only missed a call.
 inline constexpr std::string_view down_words = "is down", silent_words = "does not answer";
 inline constexpr std::string_view recovering_words = "is copying consensus groups from the other replicas";
 
-/// A machine may go if none of the obstacles stands in its way.
+/// A machine may be stopped or wiped if none of the obstacles blocks that.
 struct Clearance {
   std::vector<Obstacle> obstacles;
 
-  /// Ignores an obstacle that it has already: several nodes see the same. A machine that is down for one of them is not
-  /// also listed as silent.
+  /// Adds the obstacle unless it is a duplicate: several nodes report the same ones. A machine that any node reports as
+  /// down is not also listed as silent.
   void add(Obstacle obstacle);
   std::vector<Obstacle> against_stop(std::string_view machine) const;
-  /// Includes those against a stop.
+  /// Returns the obstacles to a wipe of the machine, which include the obstacles to a stop.
   std::vector<Obstacle> against_wipe(std::string_view machine) const;
 };
 
-/// The form in which nodes and routes send them.
+/// Returns the obstacles as JSON, in the form that nodes and HTTP routes send.
 boost::json::array obstacles_json(const std::vector<Obstacle>& obstacles);
 /// A kind that this version does not know counts as a lack. Errors: corrupt.
 Result<std::vector<Obstacle>> parse_obstacles(std::string_view json);

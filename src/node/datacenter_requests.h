@@ -9,7 +9,7 @@ namespace asterism {
 enum class DatacenterAction : uint8_t { stretch, unstretch, home, takeover };
 const char* to_string(DatacenterAction action);
 
-/// Answers Node::datacenters(), or the plan of a takeover.
+/// Performs the action, and responds with Node::datacenters(), or with the plan of a takeover.
 Task<HttpResponse> change_datacenters(Node& node, Executor& executor, DatacenterAction action, HttpRequest request);
 
 }  // namespace asterism

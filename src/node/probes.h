@@ -5,7 +5,7 @@
 
 namespace asterism {
 
-/// `why_unready`: as Node::why_unready().
+/// `why_unready` returns an empty string if the node is ready, and else the reason, as Node::why_unready() does.
 inline void add_probe_routes(HttpRouter& router, std::function<Task<std::string>()> why_unready) {
   router.add(HttpMethod::get, "/livez",
              [](HttpRequest) -> Task<HttpResponse> { co_return HttpResponse::text(200, "alive\n"); });
