@@ -1,17 +1,17 @@
-// The workloads of runs in which groups split. Each is in the file of its name in its service's directory.
+// The workloads of simulations in which groups split. Each is in its service's directory, in a file of its name.
 #pragma once
 
 #include "simulator/cluster.h"
 
 namespace asterism::simulation {
 
-/// That each service's groups split into.
+/// The number of groups that each service's groups split into.
 inline constexpr uint32_t split_groups = 48;
 
-/// Lists in all slots grow. Each must have all elements that were acknowledged, once and in order.
+/// Appends to lists in all slots. Each list must have all acknowledged elements, once and in order.
 std::unique_ptr<Workload> make_moving_slots_load(ClientView& cluster, Verdict& verdict);
-/// Many queues are filled and emptied, and others hold a message until it expires. Each must deliver all that was
-/// confirmed, in order.
+/// Fills and empties many queues, while others hold a message until it expires. Each queue must deliver all confirmed
+/// messages, in order.
 std::unique_ptr<Workload> make_moving_queues_load(ClientView& cluster, Verdict& verdict);
 
 }  // namespace asterism::simulation

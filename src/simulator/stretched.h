@@ -1,4 +1,4 @@
-// Runs in which a cluster is stretched over two datacenters, which are cut off and lost in turn.
+// Simulations in which a cluster is stretched over two datacenters, which are cut off and lost in turn.
 #pragma once
 
 #include "simulator/run.h"
