@@ -7,14 +7,14 @@
 
 namespace asterism {
 
-// The connections are open. Errors of all: those of KeysClient and RedisConnection.
+// The connections must be open. Errors of all functions: those of KeysClient and RedisConnection.
 
-/// Before an export. Errors also: invalid_argument, if an import follows that Redis into this cluster.
+/// Call this before an export. Errors also: invalid_argument, if an `import --follow` copies from that Redis to here.
 Task<Status> check_no_import_follows(KeysClient& cluster, RedisConnection& target);
-/// Names the connection of an export that follows, for check_no_export_follows(). Redis may refuse that in silence.
+/// Names the connection of an `export --follow`, for check_no_export_follows(). A refusal by Redis is ignored.
 Task<Status> announce_export(KeysClient& cluster, RedisConnection& target);
-/// Before an import. Errors also: invalid_argument, if an export of this cluster follows into that Redis. It cannot
-/// tell where Redis refuses CLIENT LIST.
+/// Call this before an import. Errors also: invalid_argument, if an `export --follow` copies this cluster to that
+/// Redis. The check passes if Redis refuses CLIENT LIST.
 Task<Status> check_no_export_follows(KeysClient& cluster, RedisConnection& source);
 
 }  // namespace asterism

@@ -1,4 +1,4 @@
-// What is dropped although no client has deleted it.
+// The kinds of things that the service drops although no client has deleted them.
 #pragma once
 
 #include <cstdint>
@@ -8,8 +8,8 @@ namespace asterism::keys {
 enum class Discard : uint8_t {
   expired,     // keys
   evicted,     // keys
-  event,       // changes of keys that are not published
-  subscriber,  // connections, with the messages that they have not taken
+  event,       // keyspace events that are not published
+  subscriber,  // subscribers' connections, with the messages that they have not read
 };
 
 }  // namespace asterism::keys

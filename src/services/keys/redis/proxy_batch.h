@@ -6,33 +6,33 @@
 
 namespace asterism::keys {
 
-/// Requests for one slot take effect in their order. Requests for different groups run side by side.
+/// Requests for one slot take effect in their order. Requests for different groups run concurrently.
 class ProxyBatch {
  public:
-  /// Of all its commands that are split.
+  /// The most keys that all of a batch's multi-slot commands may have together.
   static constexpr size_t split_keys_max = 100'000;
 
   /// The client must outlive it.
   explicit ProxyBatch(Client& client) : client_(client), held_(&client.server.memory) {}
 
-  /// Whether such a command may be added, if it names a key.
+  /// Whether a batch accepts this command, provided that it names a key.
   static bool takes(const Command& command);
-  /// `packed` must stay until its reply is taken. Errors, after which nothing is added: invalid_argument.
+  /// `packed` must stay valid until its reply is taken. Errors, after which nothing is added: invalid_argument.
   Status add(const Command& command, BytesView packed, Arguments arguments, std::span<const BytesView> keys);
   bool is_done() const { return taken_ == requests_.size(); }
 
-  /// Sends unanswered parts to their groups, and waits for these. The first such part always gets a reply or an error.
+  /// Sends unanswered parts to their groups, and awaits the replies. The first part always gets a reply or an error.
   Task<void> run_round();
 
   struct Replies {
     Bytes bytes{};
     size_t count = 0, failed = 0;
   };
-  /// Of the next requests, as far as they are complete.
+  /// Takes the replies of the next requests in order, up to the first request that is incomplete.
   Replies take_replies();
 
  private:
-  /// What a request does in one slot.
+  /// The part of a request that concerns one slot.
   struct Part {
     uint32_t slot = 0;
     BytesView packed{};
@@ -42,7 +42,7 @@ class ProxyBatch {
   struct Request {
     const Command* command = nullptr;
     size_t first_part = 0, part_count = 1;
-    /// Of a split command: the part of each key, counted from first_part.
+    /// For a split command: the index of each key's part, counted from first_part.
     std::vector<uint32_t> parts_of_keys{};
   };
 
@@ -55,10 +55,10 @@ class ProxyBatch {
   Client& client_;
   std::vector<Request> requests_;
   std::vector<Part> parts_;
-  std::deque<Bytes> split_requests_;  // which parts view
+  std::deque<Bytes> split_requests_;  // owns the bytes that Part::packed of split commands points to
   size_t split_keys_ = 0;
-  size_t taken_ = 0;        // of the requests
-  MemoryShare::Hold held_;  // the replies in parts_
+  size_t taken_ = 0;        // the number of requests whose replies are taken
+  MemoryShare::Hold held_;  // accounts for the replies in parts_
 };
 
 }  // namespace asterism::keys

@@ -13,17 +13,18 @@ class Client;
 /// Used by one core. The arguments must outlive it.
 class Redirects {
  public:
-  /// Beyond it a client's waiting invalidations become one of all keys.
+  /// Beyond this size, a client's waiting invalidations are replaced by one invalidation of all keys.
   static constexpr size_t waiting_bytes_max = 1 << 20;
 
-  /// `on_broken` gets the id of a client on another core that has gone.
+  /// `on_broken` is called with the id of a target on another core that has disconnected.
   Redirects(const ServiceContext& context, const std::map<uint64_t, Client*>& clients,
             std::function<void(uint64_t)> on_broken);
 
-  /// Whether this machine has that client, and `asker` may manage it.
+  /// Whether the client `target` is connected to this machine, and `asker` may manage it.
   Task<bool> may_redirect(const Client& asker, uint64_t target);
   bool is_on_other_core(uint64_t target) const;
-  /// To a client on another core, in order, and again until that core has answered. No names: all keys.
+  /// Sends an invalidation to a client on another core, in order, and retries until that core answers. Empty `names`
+  /// invalidates all keys.
   void send(uint64_t target, std::span<const BytesView> names);
 
  private:
@@ -34,13 +35,13 @@ class Redirects {
   const ServiceContext& context_;
   const std::map<uint64_t, Client*>& clients_;
   const std::function<void(uint64_t)> on_broken_;
-  std::map<uint64_t, Bytes> waiting_;  // by target, while a task sends to it
+  std::map<uint64_t, Bytes> waiting_;  // unsent invalidations by target, while a task sends to that target
   TaskGroup sending_{context_.executor};
 };
 
-/// Whether the client takes invalidations. With RESP2 only a subscriber does, and only those of others.
+/// Whether the client accepts invalidations. With RESP2 only a subscriber does, and only redirected ones.
 bool takes_invalidations(const Client& to, bool is_redirected);
-/// No names: all keys.
+/// Appends an invalidation message. Empty `names` invalidates all keys.
 void write_invalidation(Bytes& output, const Client& to, std::span<const BytesView> names);
 
 }  // namespace asterism::keys

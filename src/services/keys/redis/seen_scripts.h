@@ -1,5 +1,5 @@
-// The scripts that clients of the sharded port have sent to this node with EVAL. That stores a script in one shard, and
-// clients such as ioredis then send EVALSHA for the keys of any shard. Pure.
+// The scripts that clients of the sharded port have sent to this node with EVAL. EVAL stores a script in one shard
+// only, but clients such as ioredis then send EVALSHA for the keys of any shard. Pure.
 #pragma once
 
 #include <map>
@@ -11,16 +11,16 @@ namespace asterism::keys {
 
 class SeenScripts {
  public:
-  /// A larger script is not kept. When all together exceed theirs, they are forgotten.
+  /// A script above `script_bytes_max` is not kept. When the total exceeds `bytes_max`, all scripts are forgotten.
   static constexpr size_t script_bytes_max = 256 << 10, bytes_max = 4 << 20;
 
-  /// Notes an EVAL or a SCRIPT FLUSH. Returns the EVAL that stands for an EVALSHA of a known script. Both are packed.
+  /// Notes an EVAL or a SCRIPT FLUSH. For an EVALSHA of a known script, returns the equivalent EVAL. Both are packed.
   std::optional<Bytes> see(BytesView request);
 
  private:
   void keep(BytesView source);
 
-  std::map<std::string, Bytes> sources_;  // by their names
+  std::map<std::string, Bytes> sources_;  // the scripts, by their SHA-1 names
   size_t bytes_ = 0;
 };
 
