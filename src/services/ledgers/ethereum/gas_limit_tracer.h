@@ -1,4 +1,4 @@
-// Notices whether an execution could have gone otherwise with a higher limit of gas.
+// Detects whether an execution could have had another result with a higher gas limit.
 #pragma once
 
 #include "services/ledgers/evm/opcode.h"
@@ -8,7 +8,7 @@ namespace asterism::ledgers {
 
 class GasLimitTracer final : public Tracer {
  public:
-  /// Solidity hands what GAS yields to a call at once. That matters only if the callee runs out.
+  /// Solidity passes the result of GAS straight to a call. That use matters only if the callee runs out of gas.
   void instruction(const Frame& frame, uint64_t pc, const uint256*, int64_t, int64_t) override {
     if (frame.code.begin()[pc] != op_gas) return;
     const uint8_t next = frame.code.begin()[pc + 1];  // code is padded

@@ -1,4 +1,4 @@
-// Tells whether a node that has lost its disk has a mined chain again. Its blocks come by the chain's own protocol.
+// Tells whether a node that lost its disk has caught up with a mined chain. Blocks arrive by the chain's own protocol.
 #pragma once
 
 #include "front/service/node_data.h"
@@ -7,7 +7,7 @@
 namespace asterism::ledgers {
 
 namespace method {
-/// These answer the height of the node's chain (varint).
+/// These RPC methods return the height of the node's chain (varint).
 inline constexpr RpcMethod bitcoin_height = 1300, ethereum_height = 1301;
 }  // namespace method
 
@@ -16,7 +16,7 @@ class ChainHeights {
  public:
   struct Chain {
     std::string_view name;       // "Bitcoin"
-    std::string_view peer_port;  // a node that does not listen there shares no blocks
+    std::string_view peer_port;  // a node that does not listen on this port shares no blocks
     RpcMethod method = 0;
     std::function<Task<Result<uint64_t>>()> own_height;
   };
@@ -24,16 +24,17 @@ class ChainHeights {
   /// Registers its RPC handler. The context must outlive it.
   ChainHeights(const ServiceContext& context, Chain chain);
 
-  /// Empty once this node has reached the longest chain of the others. Errors: those of the calls and of the chain.
+  /// Returns no lack once this node has reached its peers' longest chain. Errors: those of the RPCs and of the chain.
   Task<Result<std::vector<NodeData::Lack>>> lacks();
 
  private:
   const ServiceContext& context_;
   const Chain chain_;
-  uint64_t wanted_height_ = UINT64_MAX;  // it never rises, since the others may go on mining
+  uint64_t wanted_height_ = UINT64_MAX;  // the height to reach; it never rises, since the others may go on mining
 };
 
-/// Wakes a node that was ever used, and so its neighbours. 0 for one that shares no blocks, being unused or cut off.
+/// Returns the height of the node's chain, or 0 if the node shares no blocks because it is unused or cut off. Wakes a
+/// node that was ever used, and so its neighbours.
 template <class MiningNode>
 Task<Result<uint64_t>> shared_height_of(MiningNode& node) {
   CO_TRY(const bool was_used, co_await node.was_used());
