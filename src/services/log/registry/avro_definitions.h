@@ -8,9 +8,9 @@
 
 namespace asterism::log::registry {
 
-/// The schema's root and each named type that it uses, one a line, in which other types appear only by name. It is the
-/// same for a schema with references and for one that has these written out. `texts` are as for AvroSchema::parse().
-/// Errors: invalid_argument.
+/// Returns the schema's root and each named type that it uses, one per line, with other types given only by name. The
+/// result is the same whether a schema references its types or defines them inline. `texts` are as for
+/// AvroSchema::parse(). Errors: invalid_argument.
 Result<std::string> flat_definitions(std::span<const std::string> texts);
 
 }  // namespace asterism::log::registry

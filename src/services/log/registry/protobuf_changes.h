@@ -1,4 +1,4 @@
-// Whether a schema of Protocol Buffers reads the data of another, by Confluent's rules. Pure.
+// Checks whether a Protocol Buffers schema can read data written with another schema, by Confluent's rules. Pure.
 #pragma once
 
 #include "front/formats/protobuf_schema.h"
