@@ -1,4 +1,4 @@
-// SQS and SNS for other services, by the actions that clients use.
+// Lets other services send to SQS and SNS, through the same actions that clients use.
 #pragma once
 
 #include <memory>
@@ -21,11 +21,11 @@ class NeighbourQueues : public QueueAccess {
   ~NeighbourQueues();
 
  private:
-  /// Without texts it checks the target.
+  /// Sends the texts. If `texts` is empty, only checks the target.
   Task<Status> act(std::string user, Kind kind, std::string name, std::vector<std::string> texts);
 
   const std::unique_ptr<Endpoint> endpoint_;
-  TaskGroup calls_;  // they end with the broker, which their callers may outlive
+  TaskGroup calls_;  // the calls end with the broker, which their callers may outlive
 };
 
 }  // namespace asterism::queues::aws

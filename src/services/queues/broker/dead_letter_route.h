@@ -8,14 +8,14 @@ namespace asterism::queues {
 
 class DeadLetterRoute {
  public:
-  /// The errand has a place. Errors: corrupt, io.
+  /// Routes the errand's dead letter. The errand must have a place, which locates the message. Errors: corrupt, io.
   static Result<DeadLetterRoute> of(const Topology& topology, const Records& records, const proto::Errand& errand);
 
-  /// The queues that lack their copy, without those in which the message would circle. One with the id 0 may not exist.
+  /// The queues that still need a copy, except those in which the message would loop. A queue with id 0 may not exist.
   const Targets& targets() const { return targets_; }
-  /// Of the message, with a large body.
+  /// The size of the message, including a large body.
   size_t bytes() const { return bytes_; }
-  /// Sets the target of the step, and what the copy for that queue needs.
+  /// Sets the command's target queue, and the properties and due time of the copy for that queue.
   void aim(proto::Command::Forward& step, const proto::QueueName& target) const;
 
  private:

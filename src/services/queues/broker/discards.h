@@ -15,8 +15,7 @@ class Discards {
   /// The member must outlive it.
   explicit Discards(Member& member) : member_(member) {}
 
-  /// `name` is that of the queue; for an unroutable message, of the exchange or the missing queue. `vhost` is empty
-  /// where it is not known.
+  /// `name` names the queue; for an unroutable message, the exchange or the missing queue. `vhost` is empty if unknown.
   void note(Discard reason, BytesView vhost, BytesView name, uint64_t messages = 1);
   void report(MetricsPage& page) const;
 

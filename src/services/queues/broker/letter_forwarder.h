@@ -1,4 +1,4 @@
-// What the leader of a group does for the dead letters that its queues keep: it forwards each when its targets have
+// Runs at a group's leader, and forwards each dead letter that the group's queues keep as soon as its targets have
 // room.
 #pragma once
 
@@ -6,10 +6,10 @@
 
 namespace asterism::queues {
 
-/// Rests while no queue of the replicas on this node keeps a dead letter.
+/// The forwarder is idle while no queue of the replicas on this node keeps a dead letter.
 class LetterForwarder {
  public:
-  /// All must outlive it.
+  /// The arguments must outlive the forwarder.
   LetterForwarder(Member& member, QueueGroups& groups, Exchanges& exchanges);
   void stop() { tasks_.cancel(); }
 
@@ -29,7 +29,7 @@ class LetterForwarder {
   Member& member_;
   QueueGroups& groups_;
   Exchanges& exchanges_;
-  std::set<Keeper> forwarding_;  // each has a task
+  std::set<Keeper> forwarding_;  // the queues for which forward_all() is running
   std::optional<Instant> warned_at_;
   TaskGroup tasks_;
 };

@@ -6,17 +6,17 @@
 namespace asterism::queues {
 
 enum class Discard : uint8_t {
-  // The queue has no dead-letter exchange.
+  // These four apply only if the queue has no dead-letter exchange.
   expired,
   maxlen,
   rejected,
   delivery_limit,
 
-  dead_letter,  // no queue has taken it
-  unroutable,   // no queue has taken it from its publisher
+  dead_letter,  // no queue has accepted the dead letter
+  unroutable,   // no queue has accepted the message from its publisher
   purged,
   queue_deleted,
-  undeliverable,  // to its HTTP subscriber or its requester
+  undeliverable,  // the message could not be delivered to its HTTP subscriber or its requester
 };
 
 }  // namespace asterism::queues
