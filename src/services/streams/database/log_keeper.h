@@ -1,4 +1,4 @@
-// Lets databases give up the logs that all views have read, and those that no view needs.
+// Lets databases discard the parts of their logs that all views have read, and the logs that no view needs.
 #pragma once
 
 #include "front/feeds/change_log.h"
@@ -6,7 +6,7 @@
 
 namespace asterism::streams {
 
-/// It works on the node that leads the metadata log. Two at a time do no harm.
+/// The keeper acts only on the node that leads the metadata log. Two keepers that act at once do no harm.
 class LogKeeper {
  public:
   /// The arguments must outlive it.

@@ -1,4 +1,4 @@
-// Reads a relation in splits, of which other nodes compute several at once.
+// Reads a relation in splits, several of which are computed on other nodes at once.
 #pragma once
 
 #include <deque>
@@ -7,28 +7,28 @@
 
 namespace asterism::streams {
 
-/// It yields the rows in the order of the splits. The tasks of the splits end with the reader.
+/// The reader returns the rows in the order of the splits. Destroying it ends the splits' tasks.
 class SplitReader : public RowReader {
  public:
   Task<SqlResult<Page>> next() override;
 
  protected:
   struct Piece {
-    Bytes rows;  // a row list of what the part yields
+    Bytes rows;  // the rows that `part_` yields, as a row list
     bool is_last = false;
   };
-  /// Called for each piece of one split in turn.
+  /// Returns the next piece of one split with each call.
   using NextPiece = std::function<Task<SqlResult<Piece>>()>;
 
-  /// The part is an Input::at_files.
+  /// `part` is the plan that runs on each split: an Input::at_files.
   SplitReader(Executor& executor, const Requester& requester, std::shared_ptr<const Plan> part)
       : part_(std::move(part)), progress_(requester.progress), tasks_(executor) {}
 
   /// Calls add_split() for some further splits, or returns false if there are none.
   virtual Task<SqlResult<bool>> find_splits() = 0;
-  /// An estimate of those that find_splits() is yet to add.
+  /// Estimates how many more splits find_splits() will add.
   virtual size_t further_splits() const { return 0; }
-  /// How many nodes the splits that are found so far keep busy.
+  /// Returns the number of nodes that the splits found so far can keep busy.
   virtual size_t node_count() const = 0;
 
   void add_split(NextPiece next_piece) { splits_.push_back({.next_piece = std::move(next_piece)}); }
@@ -49,11 +49,11 @@ class SplitReader : public RowReader {
   void report_progress(size_t done);
 
   const std::shared_ptr<SplitProgress> progress_;
-  size_t counted_splits_ = 0;  // of SplitProgress::all: those that are not done
+  size_t counted_splits_ = 0;  // the unfinished splits that SplitProgress::all includes
   std::deque<Split> splits_;
-  size_t started_ = 0;  // the first of splits_
+  size_t started_ = 0;  // how many splits at the front of splits_ are started
   Bytes taken_;
-  BytesView unread_;  // of taken_
+  BytesView unread_;  // the unread rest of taken_
   WaitQueue changed_;
   TaskGroup tasks_;
 };

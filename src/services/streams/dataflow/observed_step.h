@@ -1,4 +1,4 @@
-// A step that shows what each operator yields.
+// Runs a step of a plan, and shows each operator's output to an observer.
 #pragma once
 
 #include <functional>
@@ -10,12 +10,12 @@ namespace asterism::streams {
 struct Observation {
   uint32_t place = 0;
   std::span<const Change> changes{};
-  bool has_spilled = false;  // so `changes` lacks some
+  bool has_spilled = false;  // some output went to a file, and is missing from `changes`
   bool has_ended = false;
 };
 using Observer = std::function<void(const Observation&)>;
 
-/// As run_step(). The observer may be empty.
+/// Like run_step(), but calls the observer, which may be empty.
 SqlResult<StepOutput> run_observed_step(const Plan& plan, std::span<const StepInput> inputs, bool is_first,
                                         OrderedMap& state, const StepLimits& limits, const Observer& observer);
 

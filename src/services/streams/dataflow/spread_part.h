@@ -18,7 +18,7 @@ struct SpreadPart {
   std::vector<Exit> exits{};
 };
 
-/// Of a plan with lookups, the part has only the scans, since its events may have to wait.
+/// Returns the input's part. If the plan has lookups, the part has only the scans, since events may have to wait.
 SpreadPart spread_part_of(const Plan& plan, size_t input);
 
 }  // namespace asterism::streams

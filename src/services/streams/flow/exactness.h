@@ -1,8 +1,8 @@
-// Whether the rows of a flow's views are those of one moment of their databases, and how far their clocks may go. Pure.
+// Whether a flow's views each show a single moment of their databases, and how far their clocks may advance. Pure.
 //
-// A view is *torn* while it has a part of a transaction, or reads a view that is being filled again. That ends by
-// itself, and readers wait for it. It is *inexact* while it is compared with a table, or while its inputs stand at
-// different positions of one log. Readers then get a warning. In both cases its sink gets nothing.
+// A view is *torn* while it has applied only part of a transaction, or reads a view that is being filled again. That
+// state ends by itself, and readers wait it out. A view is *inexact* while it is compared with a table, or while its
+// inputs are at different positions of one log. Readers then get a warning. In both states its sink gets nothing.
 #pragma once
 
 #include "services/streams/flow/step.h"

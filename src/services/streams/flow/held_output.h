@@ -1,10 +1,10 @@
-// Keeps a view's changes from its sink while the view is filled or compared with a source. Pure.
+// Withholds a view's changes from its sink while the view is filled or compared with a source. Pure.
 //
-// Meanwhile the changes add up below layout::held(), so those that only a half-filled state has cancel out. Later steps
-// release the sums to the outbox. For each row, the view's copies are those in the outbox and the sink plus those held.
+// Meanwhile the changes are summed under layout::held(), so those caused only by a half-filled state cancel out. Later
+// steps release the sums to the outbox. A row's count in the view is its count in outbox and sink plus the held count.
 //
-// A key has the sink's key with its size, a byte that is 0 for a retraction and 1 for an addition, and append_row().
-// Its value is the number of copies as a varint. So the changes of one key are neighbours, and retractions come first.
+// A stored key is the sink's key with its size, a byte (0 for a retraction, 1 for an addition), and append_row(). The
+// value is the number of copies as a varint. So the changes of one sink key are adjacent, retractions first.
 #pragma once
 
 #include "services/streams/flow/outbox.h"

@@ -1,4 +1,4 @@
-// Where an input stands in the log of each shard of a database. Pure.
+// An input's position in the log of each shard of a database. Pure.
 #pragma once
 
 #include <vector>
@@ -7,10 +7,10 @@
 
 namespace asterism::streams {
 
-/// By shard.
+/// One log position for each shard.
 using LogPositions = std::vector<uint64_t>;
 
-/// The number of the shards that it has begun to read. They are the first ones.
+/// Returns how many shards the input has begun to read. These are always the first shards.
 inline size_t shards_begun(const proto::LogProgress& log) { return 1 + static_cast<size_t>(log.further_shards_size()); }
 
 inline const proto::LogProgress& in_shard(const proto::LogProgress& log, size_t shard) {
@@ -26,7 +26,7 @@ inline LogPositions positions_of(const proto::LogProgress& log) {
   return positions;
 }
 
-/// Of transactions that it has only in part.
+/// Returns how many changes the input has taken from transactions that it has read only in part.
 inline uint64_t torn_changes(const proto::LogProgress& log) {
   uint64_t count = 0;
   for (size_t shard = 0; shard < shards_begun(log); ++shard) count += in_shard(log, shard).changes_taken();

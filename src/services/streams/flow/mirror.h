@@ -1,6 +1,6 @@
-// What one view has of one source in another service. Pure.
+// A view's stored copy of the rows of one source in another service. Pure.
 //
-// A value of it has the second at which the row expires, or 0, as a varint; a byte that is 1 for an error; and
+// A stored value has the second at which the row expires, or 0, as a varint; a byte that is 1 for an error; and
 // append_row() of the needed columns, or of the error.
 #pragma once
 
@@ -10,22 +10,22 @@
 
 namespace asterism::streams {
 
-/// It collects the changes of the present wave. The state and the view must outlive it.
+/// A Mirror collects the changes of the present wave. The state and the view must outlive it.
 class Mirror {
  public:
-  /// `columns` are those of the rows that it is given.
+  /// `columns` names the columns of the rows that are passed to the mirror.
   Mirror(StepState& state, StepState::Stored& view, size_t input, const std::vector<std::string>& columns);
 
   proto::InputProgress& progress() const { return view_.input(input_); }
 
-  /// Reads its rows in the range, and ends that earlier where there are too many.
+  /// Reads the mirror's rows in `range`, and shortens the range if there are too many.
   Status load(FeedRange& range, size_t rows_max);
-  /// Makes these its rows in the range, which may end before the one that was loaded. Yields how many it has compared.
+  /// Replaces the mirror's rows in `range`, which may end before the loaded range. Returns how many rows it compared.
   Result<size_t> replace(const FeedRange& range, std::span<const FeedRow> rows, bool keeps_vanished);
-  /// The change has its keys. A row whose values it cannot find out is stored as expired, so that it is read again.
+  /// Applies a change, which must have its keys. A row with unknown values is stored as expired, to be read again.
   Status take(const LoggedChange& logged, bool trusts_values);
 
-  /// The wave refers to its changes until end_wave().
+  /// Adds the collected changes to the wave, which refers to them until end_wave().
   void add_to(StepState::Wave& wave);
   void end_wave() { rows_.clear(); }
 

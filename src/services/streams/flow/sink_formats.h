@@ -1,4 +1,4 @@
-// The keys and values of a view's topic in other formats than the JSON of its outbox. Pure.
+// Converts the keys and values for a view's topic from the JSON of its outbox to other formats. Pure.
 #pragma once
 
 #include "services/streams/catalog/schema.h"
@@ -15,7 +15,7 @@ SqlResult<std::string> sink_schema_of(const Entry& view, bool is_of_keys);
 
 struct FormattedEntry {
   proto::Outgoing entry;                // without the records that do not fit their format
-  std::vector<std::string> refusals{};  // why, for each of those
+  std::vector<std::string> refusals{};  // the reason for each record that was left out
 };
 /// The same entry always yields the same keys, and so the same records for each partition. Errors: corrupt.
 Result<FormattedEntry> in_sink_formats(const Entry& view, const proto::Outgoing& entry);

@@ -7,7 +7,7 @@
 
 namespace asterism::streams {
 
-/// The next transactions of a database, and how all its readers in the flow stand behind them.
+/// The next transactions of a database, and the state that each of its readers in the flow has after them.
 struct LogBatch {
   struct Table {
     std::vector<std::string> columns;
@@ -15,21 +15,21 @@ struct LogBatch {
   };
   struct Reader {
     FeedReader of;
-    std::optional<size_t> table{};  // none: it takes no transaction
+    std::optional<size_t> table{};  // an index into `tables`; none if the reader takes no transaction
     proto::LogProgress after{};
     uint64_t passes_begun = 0, passes_ended = 0;
   };
-  std::vector<Table> tables{};  // by LoggedChange::table
+  std::vector<Table> tables{};  // indexed by LoggedChange::table
   std::vector<Reader> readers{};
   std::vector<LoggedTransaction> transactions{};
 };
 
-/// Notes that the reader takes the change. False if it has had it, or takes none.
+/// Advances the reader past the change. Returns false if the reader has had the change already, or takes no changes.
 bool take_change(proto::LogProgress& reader, const LoggedTransaction& transaction, const LoggedChange& change);
 /// Notes that the reader has all changes of the transaction, or of this part of it.
 void take_commit(proto::LogProgress& reader, const LoggedTransaction& transaction);
 
-/// Takes whole transactions, but for one that is larger than a wave. Yields where the next step goes on.
+/// Applies whole transactions, but splits one that is larger than a wave. Returns where the next step continues.
 SqlResult<std::optional<FeedPlace>> read_log(const StepOrder& order, const LogBatch& batch, FeedPlace place,
                                              StepState& state);
 

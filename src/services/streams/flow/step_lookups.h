@@ -1,6 +1,6 @@
-// Keeps events from a view's lookups while the rows that they look up are incomplete, or of no one moment. Pure.
+// Delays a view's events while the rows that they look up are incomplete, or are not from a single moment. Pure.
 //
-// They wait in their order below layout::waiting(). A value has the input's number as a varint, and a row list.
+// Events wait in order under layout::waiting(). A stored value has the input's number as a varint, and a row list.
 #pragma once
 
 #include "services/streams/flow/step.h"
@@ -11,7 +11,7 @@ inline bool has_waiting_events(const proto::Progress& progress) {
   return progress.waiting_first() < progress.waiting_end();
 }
 
-/// Stores the wave's events for the view and removes them from `inputs`, unless it can look them up now.
+/// Stores the wave's events and removes them from `inputs`, unless the view can do their lookups now.
 Status hold_events(StepState& state, StepState::Stored& view, std::span<StepInput> inputs);
 /// Passes waiting events through the views that can look them up now. Errors: as StepState::pass().
 SqlStatus release_events(const StepOrder& order, StepState& state);

@@ -1,5 +1,5 @@
 // A set of integers as a Bloom filter with one hash. Its size is a power of two, and the OR of its halves holds the
-// same set. Keys that are closer to one another than the number of bits seldom share one.
+// same set. Keys that differ by less than the number of bits seldom share a bit.
 #pragma once
 
 #include <bit>
@@ -10,7 +10,7 @@ namespace asterism::streams {
 
 inline constexpr size_t key_bits_bytes_max = 1 << 20;
 
-/// Nodes must agree on it.
+/// Returns the key's bit in a filter of `bytes` bytes. All nodes must compute the same result.
 inline uint64_t place_of_key_bit(int64_t key, size_t bytes) {
   const auto number = static_cast<uint64_t>(key);
   const uint64_t of_high_bits = (number >> 23) * 0x9E37'79B9'7F4A'7C15 >> 41;

@@ -1,4 +1,4 @@
-// The statistics of data files: those that a write gives its file, and the files that a query can skip by them. Pure.
+// The statistics of data files: computes them for a written file, and uses them to skip files in a query. Pure.
 #pragma once
 
 #include "services/streams/catalog/schema.h"
@@ -7,10 +7,10 @@
 
 namespace asterism::streams::iceberg {
 
-/// The outcome is that of a write of columns_to_write(). Errors: corrupt.
+/// Describes a new data file. `outcome` must come from a write with columns_to_write(). Errors: corrupt.
 Result<DataFile> written_file(const Entry& table, std::string location, const parquet::wire::Outcome& outcome);
 
-/// Whether no row of the file yields anything in the plan, not even an error. The plan is an Input::at_files.
+/// Whether the statistics prove that the file yields neither rows nor errors in `plan`, an Input::at_files.
 bool excludes(const Plan& plan, const Entry& table, const DataFile& file);
 
 }  // namespace asterism::streams::iceberg

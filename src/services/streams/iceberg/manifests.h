@@ -9,11 +9,11 @@
 
 namespace asterism::streams::iceberg {
 
-/// Of a snapshot, with its delete files. A manifest or a list has at most twice as many entries.
+/// The most files in a snapshot, counting delete files. A manifest or manifest list has at most twice as many entries.
 inline constexpr size_t table_files_max = 10'000;
 
 struct DataFile {
-  /// The numbers are Iceberg's.
+  /// Iceberg's specification defines these numbers.
   enum class Content : uint8_t { rows = 0, position_deletes = 1, equality_deletes = 2 };
   /// What is known of a field's values. Bounds are in Iceberg's binary form.
   struct Range {
@@ -27,16 +27,16 @@ struct DataFile {
   std::string format = "PARQUET";
   int64_t rows = 0, bytes = 0;
   std::map<int64_t, Range> ranges{};  // by field id
-  bool is_encrypted = false;          // its entry has key_metadata, which write_manifest() would drop
+  bool is_encrypted = false;          // the file's entry has key_metadata, which write_manifest() would drop
   bool operator==(const DataFile&) const = default;
 };
 
 struct ManifestEntry {
-  /// The numbers are Iceberg's.
+  /// Iceberg's specification defines these numbers.
   enum class State : uint8_t { existing = 0, added = 1, deleted = 2 };
 
   State state = State::added;
-  /// Where they are missing, they are those of the manifest.
+  /// A missing value is inherited from the manifest.
   std::optional<int64_t> snapshot{}, sequence{}, file_sequence{};
   DataFile file;
 
@@ -51,8 +51,8 @@ struct Manifest {
   int64_t bytes = 0, spec = 0;
   bool is_of_deletes = false;
   int64_t snapshot = 0, sequence = 0, least_sequence = 0;
-  std::array<int64_t, 3> files{}, rows{};  // by ManifestEntry::State
-  bool is_encrypted = false;               // its entry has key_metadata, which write_manifest_list() would drop
+  std::array<int64_t, 3> files{}, rows{};  // indexed by ManifestEntry::State
+  bool is_encrypted = false;               // the entry has key_metadata, which write_manifest_list() would drop
 
   int64_t live_files() const { return files[0] + files[1]; }
   bool operator==(const Manifest&) const = default;
@@ -64,22 +64,22 @@ struct Contents {
   struct File {
     std::string path;
     std::shared_ptr<const DataFile> data;
-    std::vector<int64_t> partition_fields{};  // whose values are its partition's
+    std::vector<int64_t> partition_fields{};  // the ids of the fields whose values come from the file's partition
     Bytes deleted_rows{};                     // see parquet::is_deleted()
   };
   std::vector<File> files;  // the oldest first
 };
 
-/// Fails for a manifest with files that we could neither read nor list again without a loss: it is encrypted, or the
-/// table has lost its partition spec. Errors: feature_not_supported.
+/// Fails for a manifest whose files we could neither read nor list again without loss: the manifest is encrypted, or
+/// the table no longer has its partition spec. Errors: feature_not_supported.
 SqlStatus check_manifest(const Metadata& metadata, const Manifest& manifest);
 /// Errors: feature_not_supported.
 SqlStatus check_not_encrypted(const DataFile& file);
 
-// Errors of all: those of avro_file.h.
+// Errors of all functions below: those of avro_file.h.
 SqlResult<ManifestEntries> read_manifest(BytesView file);
 SqlResult<Manifests> read_manifest_list(BytesView file);
-/// Of data files without a partition.
+/// Encodes a manifest. The entries must be unpartitioned data files.
 SqlResult<Bytes> write_manifest(const Metadata& metadata, const ManifestEntries& entries);
 SqlResult<Bytes> write_manifest_list(const json::object& snapshot, const Manifests& manifests);
 

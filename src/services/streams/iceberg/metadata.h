@@ -1,6 +1,6 @@
 // The JSON of a table's metadata, in Iceberg's format version 2. Pure.
 //
-// It stays JSON, so what other writers put there is kept. The readers take a missing member as empty or 0.
+// The metadata stays JSON, so what other writers put there is kept. The accessors read a missing member as empty or 0.
 #pragma once
 
 #include <boost/json.hpp>
@@ -31,29 +31,29 @@ using VersionPtr = std::shared_ptr<const Version>;
 
 inline constexpr size_t metadata_bytes_max = 8 << 20, earlier_versions_max = 100;
 
-/// "s3://b/x" for "/buckets/b/x".
+/// Returns a path's S3 location: "s3://b/x" for "/buckets/b/x".
 std::string location_of(std::string_view path);
-/// The inverse, for a location below the folder. Errors: feature_not_supported.
+/// The inverse of location_of(), for a location below `folder`. Errors: feature_not_supported.
 SqlResult<std::string> path_within(std::string_view folder, std::string_view location);
 
-/// The objects among the items of an array.
+/// Returns the items of the array member `name` that are objects.
 std::vector<const json::object*> objects_member(const json::object& object, std::string_view name);
 /// The item of an array whose member `key` is `id`. Null if there is none.
 const json::object* item_with(const json::object& object, std::string_view array, std::string_view key, int64_t id);
-/// These replace a member that has another type.
+/// These two return the member for editing. They create it if it is missing, and replace it if it has another type.
 json::object& object_to_edit(json::object& object, std::string_view name);
 json::array& array_to_edit(json::object& object, std::string_view name);
 
-/// Of checked metadata.
+/// The metadata must have passed check_metadata().
 const json::object& current_schema(const Metadata& metadata);
-/// Null in a table that has none.
+/// Returns null if the table has no current snapshot.
 const json::object* current_snapshot(const Metadata& metadata);
-/// Empty if it is not set.
+/// Returns a table property, or an empty string if it is not set.
 std::string property(const Metadata& metadata, std::string_view name);
 
-/// Without a schema, a partition spec and a sort order, so it fails check_metadata().
+/// Returns metadata without a schema, a partition spec or a sort order, which therefore fails check_metadata().
 Metadata blank_metadata(std::string_view uuid, int64_t now_ms);
-/// The request is the REST catalog's for a new table. Its fields get new ids. Errors: as check_metadata().
+/// `request` is the REST catalog's request to create a table. The fields get new ids. Errors: as check_metadata().
 SqlResult<Metadata> new_metadata(const json::object& request, std::string_view folder, std::string_view uuid,
                                  int64_t now_ms);
 /// The greatest id of a schema's fields, at any depth. Errors: invalid_parameter_value.
@@ -61,7 +61,7 @@ SqlResult<int64_t> last_field_id(const json::object& schema);
 /// Errors: invalid_parameter_value, feature_not_supported.
 SqlStatus check_metadata(const Metadata& metadata, std::string_view folder);
 
-/// Enters `base` into the log of the metadata that follows it. Returns the locations that leave the log.
+/// Appends `base` to the metadata log of its successor `next`. Returns the locations that drop out of the log.
 std::vector<std::string> note_earlier_version(const Version& base, int64_t now_ms, Metadata& next);
 bool has_earlier_version(const Metadata& metadata, const Version& earlier);
 

@@ -1,4 +1,4 @@
-// What a change makes of a table's manifests, and which snapshots and files upkeep takes. Pure.
+// Computes a table's manifests after a change, and chooses the snapshots to expire and the files to compact. Pure.
 #pragma once
 
 #include <set>
@@ -9,9 +9,9 @@ namespace asterism::streams::iceberg {
 
 struct FileChange {
   std::vector<DataFile> added{};
-  std::set<std::string> removed{};  // locations
+  std::set<std::string> removed{};  // the locations of the files to remove
   bool removes_all = false;
-  bool keeps_rows = false;  // it is a compaction
+  bool keeps_rows = false;  // the change is a compaction
 };
 
 /// A manifest of the current snapshot.
@@ -20,13 +20,13 @@ struct OpenManifest {
   std::shared_ptr<const ManifestEntries> entries{};  // null unless needs_entries()
 };
 
-/// By manifest: whether next_snapshot() needs its entries.
+/// Returns for each manifest whether next_snapshot() needs its entries.
 std::vector<bool> needs_entries(const Manifests& manifests, const FileChange& change);
 
 struct NextSnapshot {
   json::object snapshot;    // without its manifest list
-  Manifests manifests;      // the first is the new one, without its location and size
-  ManifestEntries entries;  // of that
+  Manifests manifests;      // the first is the new manifest, still without its location and size
+  ManifestEntries entries;  // the entries of the new manifest
 };
 
 /// Errors: serialization_failure (a file to remove is gone), program_limit_exceeded, and those of
@@ -38,7 +38,7 @@ json::array updates_to_add(const Metadata& metadata, const json::object& snapsho
 
 /// The small files that are worth merging, or none.
 std::vector<const Contents::File*> files_to_compact(const Metadata& metadata, const Contents& contents);
-/// The ids of the snapshots that have not been current for long enough. None is one of a tag.
+/// Returns the ids of the snapshots that were replaced long enough ago. A tagged snapshot never expires.
 std::set<int64_t> expired_snapshots(const Metadata& metadata, int64_t now_ms);
 
 }  // namespace asterism::streams::iceberg

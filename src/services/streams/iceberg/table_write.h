@@ -8,18 +8,18 @@
 
 namespace asterism::streams::iceberg {
 
-/// It writes added rows into new files, and a file that loses rows again without them. Destroying it without a commit
-/// removes these files. One call at a time; after an error it must only be destroyed.
+/// Writes added rows into new files, and rewrites each file that loses rows. Destroying the object without a commit
+/// removes the new files. One call at a time; after an error the object must only be destroyed.
 class TableWrite {
  public:
   /// How far a view has written, which is kept in a property of the table.
   struct Position {
     std::string name;
-    std::string before, after;  // `before` is empty if the table has none
+    std::string before, after;  // `before` is empty if the table has no such property
   };
 
-  /// The table has the schema of `base`, which passes check_writable(). Rows to remove are read after `base`. The
-  /// tables must outlive it.
+  /// `table` must have the schema of `base`, which must pass check_writable(). The rows to remove must be read after
+  /// `base` was loaded. `tables` must outlive this object.
   TableWrite(Tables& tables, std::shared_ptr<const Entry> table, VersionPtr base)
       : tables_(tables), table_(std::move(table)), base_(std::move(base)) {}
   TableWrite(const TableWrite&) = delete;
@@ -28,27 +28,28 @@ class TableWrite {
   const Relation& table() const { return *table_->relation; }
   uint64_t memory_bytes() const { return unwritten_bytes_ + updated_bytes_ + removed_bytes_; }
 
-  /// The row has all columns of the table. The hidden ones are null, or name the stored row that an UPDATE
+  /// Adds a row with all columns of the table. The hidden columns are null, or identify the stored row that an UPDATE
   /// has changed into this one.
   void add(const Row& row);
-  /// Call it between batches of rows. Errors of all tasks: those of Tables and of ParquetFiles.
+  /// Writes a file if enough rows wait. Call it between batches. Errors of all tasks: those of Tables and ParquetFiles.
   Task<SqlStatus> write_if_full();
-  /// Call it before the rows to remove are read. No compaction then makes the commit fail, but one that is just ending.
+  /// Call this before reading the rows to remove. Then only a compaction that is just ending can make the commit fail.
   Task<SqlStatus> hold_off_compaction();
-  /// Finds the row by its hidden columns. Errors: program_limit_exceeded.
+  /// Removes the stored row that the hidden columns of `row` identify. Errors: program_limit_exceeded.
   SqlStatus remove(const Row& row);
-  /// Makes the change a compaction of this file, among others.
+  /// Makes the change a compaction, and adds this file to those that it rewrites.
   void rewrite(const Contents::File& file);
-  /// The commit then fails while another write holds off compaction.
+  /// Makes the commit fail while another write holds off compaction.
   void yield_to_rewrites() { yields_ = true; }
-  /// Call it after the last of remove() and rewrite(). Errors also: serialization_failure.
+  /// Copies the remaining rows of the affected files. Call it after the last remove() or rewrite(). Errors also:
+  /// serialization_failure.
   Task<SqlStatus> keep_other_rows();
-  /// All rows that the table has at the commit, but those that this one adds.
+  /// Removes all rows that the table has at the commit, except those that this write adds.
   void remove_all() { change_.removes_all = true; }
   /// The commit fails unless the table has the position `before`.
   void set_position(Position position) { position_ = std::move(position); }
 
-  /// Does the part of commit() that may take long, and may be destroyed without a doubt about the outcome.
+  /// Writes the waiting rows, which is the slow part of commit(). Destroying this task leaves no commit in doubt.
   Task<SqlStatus> write_rest();
   /// Errors also: those of Tables::commit().
   Task<SqlStatus> commit();
@@ -66,7 +67,7 @@ class TableWrite {
   Tables& tables_;
   const std::shared_ptr<const Entry> table_;
   const VersionPtr base_;
-  std::deque<Bytes> unwritten_;  // row lists
+  std::deque<Bytes> unwritten_;  // the rows that wait to be written, as row lists
   uint64_t unwritten_rows_ = 0, unwritten_bytes_ = 0;
   Bytes encoded_row_;
   bool is_update_ = false;
@@ -79,7 +80,7 @@ class TableWrite {
   bool yields_ = false;
   std::optional<Position> position_;
   std::string announcement_;            // see Tables::announce_rewrite()
-  std::vector<std::string> own_files_;  // which no snapshot can have
+  std::vector<std::string> own_files_;  // written files that no snapshot can refer to; the destructor removes them
 };
 
 }  // namespace asterism::streams::iceberg

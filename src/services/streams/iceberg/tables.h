@@ -1,7 +1,7 @@
 // Reads and commits Iceberg tables in the cluster's files.
 //
-// A table's pointer is the name of the one file in its folder _head, which is that of its metadata. A commit renames
-// it. The rename is atomic and fails if another commit came first, and no name is used twice.
+// A table's pointer is the only file in its folder _head, and has the name of the current metadata file. A commit
+// renames the pointer. The rename is atomic and fails if another commit came first, and no name is used twice.
 #pragma once
 
 #include "engine/runtime/channel.h"
@@ -10,11 +10,11 @@
 
 namespace asterism::streams::iceberg {
 
-/// Used by one core. Errors of all: those of FileAccess, and those of a malformed file, with its path.
+/// Used by one core. Errors of all calls: those of FileAccess, and those of a malformed file, with its path.
 class Tables {
  public:
-  /// Yields the metadata that follows the version, or none to commit nothing. It notes the files that it writes for
-  /// this attempt alone.
+  /// Returns the metadata that follows the given version, or none to commit nothing. Adds to `written` the files that
+  /// it writes for this attempt alone.
   using Edit = std::function<Task<SqlResult<std::optional<Metadata>>>(VersionPtr, std::vector<std::string>& written)>;
 
   /// The arguments must outlive it.
@@ -25,38 +25,38 @@ class Tables {
 
   /// Names a folder for a new table, in the owner's bucket.
   Home new_home(const std::string& owner, std::string table_name);
-  /// Only the owner may enter the folder.
+  /// Creates the table's folder, which only the owner may enter.
   Task<SqlStatus> make_home(Home home);
-  /// None unless new_home() could have chosen that location.
+  /// Returns the home at `location`, or none if new_home() could not have chosen that location.
   static std::optional<Home> home_at(const std::string& owner, std::string_view location);
-  /// It makes the home too. Errors also: duplicate_table, if the folder has a table.
+  /// Creates the table, and its folder too. Errors also: duplicate_table, if the folder has a table.
   Task<SqlResult<VersionPtr>> create(Home home, Metadata metadata);
-  /// It has every commit that has completed. Errors also: undefined_table.
+  /// Returns the latest version, which includes every completed commit. Errors also: undefined_table.
   Task<SqlResult<VersionPtr>> load(Home home);
-  /// Calls `edit` again while other commits come first. Errors also: those of `edit` and of check_metadata(),
-  /// serialization_failure, statement_completion_unknown. Only after the last one the commit may have happened.
+  /// Commits the result of `edit`, and retries while other commits come first. Errors also: those of `edit` and of
+  /// check_metadata(), serialization_failure, statement_completion_unknown (the only one that leaves the outcome open).
   Task<SqlResult<VersionPtr>> commit(Home home, Edit edit);
 
-  /// None for a null snapshot, which must outlive the task.
+  /// Returns the snapshot's manifests, or an empty list if `snapshot` is null. The snapshot must outlive the task.
   Task<SqlResult<std::shared_ptr<const Manifests>>> manifests(Home home, const json::object* snapshot);
   Task<SqlResult<std::shared_ptr<const ManifestEntries>>> entries(Home home, std::string manifest_location);
-  /// Of the current snapshot. Errors also: feature_not_supported, for files that no query could read rightly.
+  /// Returns the current snapshot's files. Errors also: feature_not_supported, for files that queries would misread.
   Task<SqlResult<std::shared_ptr<const Contents>>> contents(VersionPtr version);
-  /// Reads the rows of a job's columns from a file on this node, and gives `take` row lists.
+  /// Scans the job's columns of a file on this node, and passes the rows to `take` as row lists.
   Task<SqlStatus> scan(Home home, std::string path, parquet::wire::Job job, std::vector<bool> needed,
                        std::function<Task<SqlStatus>(Bytes rows)> take);
 
   /// Tells the upkeep of all nodes that a statement rewrites files, until the returned path is removed or half an hour
   /// has passed.
   Task<SqlResult<std::string>> announce_rewrite(Home home);
-  /// Also removes the announcements that have run out.
+  /// Whether an announce_rewrite() for the table is in effect. Also removes expired announcements.
   Task<SqlResult<bool>> is_being_rewritten(Home home);
 
   Task<SqlStatus> write_file(Home home, std::string path, Bytes content);
-  // These three leave a file where they cannot remove it.
+  // These three functions ignore errors, and so may leave files behind.
   Task<void> remove(std::string owner, std::vector<std::string> paths);
   void remove_later(std::string owner, std::vector<std::string> paths);
-  /// The folders of the tables that the change of the catalog has dropped. The arguments must outlive the task.
+  /// Removes the folders of the tables that the catalog change has dropped. The arguments must outlive the task.
   Task<void> remove_dropped(const Schema& before, const proto::CatalogChange& change);
 
   std::string new_uuid();
@@ -87,11 +87,11 @@ class Tables {
   void keep(const std::string& key, std::shared_ptr<const void> value, size_t bytes);
 
   bool is_running_ = false;
-  /// Files never change, so what was read is kept, with an estimate of its memory. Each type has keys of its own.
+  /// A cache of parsed files, which never change, each with an estimate of its memory. Each type has keys of its own.
   std::map<std::string, std::pair<std::shared_ptr<const void>, size_t>> kept_;
   size_t kept_bytes_ = 0;
-  Semaphore manifest_reads_{2};  // each may take much memory, and a compute thread for long
-  /// By folder, while it is used: this node's commits of a table would make one another start again.
+  Semaphore manifest_reads_{2};  // each read may take much memory, and hold a compute thread for long
+  /// A lock for each folder in use. Without it, this node's commits to one table would force one another to retry.
   std::map<std::string, std::weak_ptr<Semaphore>> commit_turns_;
   TaskGroup tasks_;
 };

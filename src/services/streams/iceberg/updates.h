@@ -1,11 +1,11 @@
-// The requirements and updates of a commit, in the words of Iceberg's REST catalog. Pure.
+// Checks the requirements and applies the updates of a commit, as Iceberg's REST catalog defines them. Pure.
 #pragma once
 
 #include "services/streams/iceberg/metadata.h"
 
 namespace asterism::streams::iceberg {
 
-/// For a table that exists. Errors: serialization_failure, invalid_parameter_value.
+/// Checks the requirements against an existing table. Errors: serialization_failure, invalid_parameter_value.
 SqlStatus check_requirements(const Metadata& metadata, const json::array& requirements);
 
 /// The caller checks the result by check_metadata(). Errors: serialization_failure (a snapshot was made for an earlier

@@ -1,4 +1,4 @@
-// Compacts the small files of Iceberg tables, lets their old snapshots expire, and removes the files of those.
+// Compacts the small files of Iceberg tables, expires old snapshots, and removes the files that only those needed.
 #pragma once
 
 #include <set>
@@ -8,15 +8,15 @@
 
 namespace asterism::streams::iceberg {
 
-/// A node looks after a table soon after it has committed to it, and the metadata's leader looks after all from time
-/// to time. Both steps are ordinary commits, so two nodes can only waste their work. Used by one core.
+/// A node maintains a table soon after committing to it, and the metadata leader maintains all tables periodically.
+/// Compaction and expiry are ordinary commits, so two nodes at once can only waste work. Used by one core.
 class Upkeep {
  public:
   /// The arguments must outlive it.
   Upkeep(Tables& tables, CatalogSection& catalog)
       : tables_(tables), catalog_(catalog), tasks_(tables.context.executor) {}
 
-  /// It rests while `is_restoring` says so, since it would remove files that the restored snapshots need.
+  /// Upkeep pauses while `is_restoring` returns true, since it would remove files that the restored snapshots need.
   void start(std::function<bool()> is_restoring);
   void stop();
 
@@ -29,7 +29,7 @@ class Upkeep {
   Tables& tables_;
   CatalogSection& catalog_;
   std::function<bool()> is_restoring_;
-  std::set<std::string> due_;  // folders
+  std::set<std::string> due_;  // the folders of the tables that are due for upkeep
   WaitQueue noted_;
   TaskGroup tasks_;
 };

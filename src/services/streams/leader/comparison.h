@@ -10,19 +10,19 @@ struct StoredKeys {
   std::vector<Bytes> keys;
   std::optional<Bytes> next;
 };
-/// A page of the flow's keys, without the prefix. An empty `to` is the prefix's end.
+/// Returns a page of the flow's keys under `prefix`, with the prefix removed. An empty `to` means the prefix's end.
 Task<Result<StoredKeys>> stored_keys(Flows& flows, uint32_t flow, Bytes prefix, Bytes from, Bytes to);
-/// Reads a page of the keys into the batch. After an error they are among `keys` again.
+/// Takes a page of `keys`, and reads their rows into the batch. After an error the keys are back in `keys`.
 Task<Status> read_changed(FeedSource& source, ChangedKeys& keys, FeedBatch& batch);
 
-/// Where the source's rows come in no order, it then looks up the keys of each reader's mirror.
+/// Scans the source. If its rows are unordered, the comparison then also looks up each key of each reader's mirror.
 class Comparison {
  public:
   /// The flows must outlive it.
   static Task<Result<Comparison>> begin(Flows& flows, uint32_t flow, const FeedShape& shape,
                                         std::vector<FeedReader> readers);
 
-  /// Sets FeedBatch::ends_pass. After an error the batch has what was read before it.
+  /// Reads the next page, and sets FeedBatch::ends_pass. After an error the batch keeps the rows read so far.
   Task<Status> read_page(FeedSource& source, FeedBatch& batch);
 
  private:
@@ -31,7 +31,7 @@ class Comparison {
   Flows* flows_;
   uint32_t flow_;
   std::optional<Bytes> from_ = Bytes();
-  std::vector<Bytes> mirrors_;  // the prefixes of those whose keys are left
+  std::vector<Bytes> mirrors_;  // the prefixes of the mirrors whose keys remain to be looked up
   Bytes mirror_from_;
   ChangedKeys unconfirmed_;
 };

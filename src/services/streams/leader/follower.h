@@ -11,7 +11,7 @@ struct FollowedInput {
   FeedReader of;
   std::shared_ptr<const Entry> view, source;
   proto::InputProgress progress{};  // as of the latest step
-  /// As of the source's latest opening: origins_in() and changed_types().
+  /// The results of origins_in() and changed_types() from when the source was last opened.
   std::optional<Origins> origins{};
   std::string warning{};
 
@@ -24,7 +24,7 @@ struct FollowedInput {
   void note_shape(const FeedShape& shape);
 };
 
-/// Whether the error of a source stays until somebody changes that.
+/// Whether an error of a source persists until somebody changes the source.
 bool is_lasting(const Error& error);
 
 class Follower {
@@ -35,20 +35,20 @@ class Follower {
   virtual ~Follower() = default;
 
   const std::optional<FeedWork>& work() const { return work_; }
-  /// A step has taken work() up to there; none: all of it.
+  /// Records that a step has consumed work() up to `place`, or all of it if `place` is none.
   void advance(std::optional<FeedPlace> place);
 
-  /// Null if it does not serve that input.
+  /// Returns the input, or null if this follower does not serve it.
   virtual const FollowedInput* find(StoreId store, size_t input) const = 0;
   /// Whether the view may have missed changes, for which no pass has begun. A view with a fault awaits none.
   virtual bool awaits_pass(StoreId view) const = 0;
-  /// See Request.Report.passes. It serves that input.
+  /// Requests a pass: see Request.Report.passes. This follower must serve the pass's input.
   virtual void want_pass(const proto::Request::Report::Pass& pass) = 0;
   /// Why the view does not get the source's changes now. Empty if it does.
   virtual std::string problem(StoreId view) const = 0;
 
  protected:
-  /// Completes when steps have taken all of it.
+  /// Publishes `work` as work(), and completes when steps have consumed all of it.
   Task<void> offer(FeedWork work);
 
   Flows& flows_;

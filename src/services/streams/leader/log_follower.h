@@ -9,13 +9,13 @@
 
 namespace asterism::streams {
 
-/// It offers the log's transactions and the pages of comparisons in turn, and reads each only when steps have taken
-/// the one before. So a page has all changes that its readers have had.
+/// The follower offers the log's transactions and the pages of comparisons in turn, and reads a batch only when steps
+/// have consumed the previous one. So a page includes all changes that its readers have applied.
 class LogFollower final : public Follower {
  public:
   LogFollower(Flows& flows, uint32_t flow, ChangeLogs& logs, std::string database, std::function<void()> wake);
 
-  /// All inputs that read the database, before each step.
+  /// Sets the inputs to serve, which are all that read the database. Call it before each step.
   void serve(std::vector<FollowedInput> inputs, const AllProgress& progress);
 
   const FollowedInput* find(StoreId store, size_t input) const override;
@@ -24,15 +24,15 @@ class LogFollower final : public Follower {
   std::string problem(StoreId view) const override;
 
  private:
-  /// The readers that have one owner and one source.
+  /// The readers that share an owner and a source.
   struct Table {
     std::list<LogReader> readers;
     std::vector<std::string> columns;
-    std::unique_ptr<LoggedTable> opened;  // null if it has a fault
+    std::unique_ptr<LoggedTable> opened;  // null if the table could not be opened
     bool is_outdated = true;
     Instant opened_at{0}, paused_until{0};
     std::optional<Comparison> comparison;
-    std::string problem;  // of the latest read of its rows
+    std::string problem;  // the error of the latest read of the table's rows, if any
   };
   struct Mark {
     LogPositions positions{};
@@ -64,14 +64,14 @@ class LogFollower final : public Follower {
   ChangeLogs& logs_;
   const std::string database_;
   std::vector<FollowedInput> inputs_;  // as of the latest serve()
-  bool has_other_inputs_ = false;      // than the tables have
+  bool has_other_inputs_ = false;      // inputs_ has changed since tables_ was built
   std::map<std::pair<std::string, Bytes>, Table> tables_;
   std::map<std::pair<StoreId, size_t>, std::pair<LogReader*, const Table*>> readers_;
   uint64_t passed_ = 0, stored_passed_ = 0;  // see ShardLogs::bytes_passed()
   LogMarks marks_;
   std::optional<Mark> pending_mark_, reached_mark_;
   bool is_behind_ = false;                          // the latest mark took long to reach
-  bool has_clocks_ = false, is_clock_due_ = false;  // of the flow's views
+  bool has_clocks_ = false, is_clock_due_ = false;  // whether a view of the flow uses now(), and has rows due by it
   bool has_unstored_time_ = false;
   Instant stored_at_{0};
   std::optional<Instant> busy_since_;

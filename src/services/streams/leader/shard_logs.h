@@ -5,33 +5,33 @@
 
 namespace asterism::streams {
 
-/// The calls are those of ChangeLog.
+/// The methods correspond to those of ChangeLog.
 class ShardLogs {
  public:
   explicit ShardLogs(std::vector<std::unique_ptr<ChangeLog>> logs);
 
   LogReader::History history(uint32_t shunned_nodes) const;
-  /// Where the log of each shard must begin for these readers. Those that take no changes do not count.
+  /// Returns the position at which each shard's log must start for these readers. Ignores readers that take no changes.
   LogPositions needed_by(std::span<LogReader* const> readers) const;
   Task<Status> start(LogPositions positions, std::function<void()> on_news);
 
-  /// From now on it reads only the shards that all these readers have begun.
+  /// Limits further reads to the shards that all these readers have begun.
   void hold_back_for(std::span<LogReader* const> readers);
   size_t readable() const { return readable_; }
   bool holds_back() const { return readable_ < logs_.size(); }
 
   bool has_news() const;
-  /// Of several shards, so a page with outdated tables may have transactions too. It has no position. No other
-  /// transaction comes between the parts of one.
+  /// Reads several shards, so a page with outdated tables may have transactions too. Page::position is not set. The
+  /// parts of a transaction are never interleaved with another transaction.
   Task<Result<ChangeLog::Page>> read(std::span<LoggedTable* const> tables, bool needs_commits);
   bool is_in_transaction() const { return is_in_transaction_; }
-  /// Behind all transactions that read() has yielded whole.
+  /// Each shard's position after all transactions that read() has returned completely.
   const LogPositions& positions() const { return positions_; }
-  /// Their sum.
+  /// Returns the sum of positions().
   uint64_t bytes_passed() const;
 
   Task<Result<LogPositions>> mark();
-  /// In all shards that it reads.
+  /// Whether all readable shards have reached the mark.
   bool has_reached(const LogPositions& mark) const;
 
  private:
@@ -42,7 +42,7 @@ class ShardLogs {
   bool is_in_transaction_ = false;
 };
 
-/// Whether a shard's position is greater in `left`. The shards that only one of them has do not count.
+/// Whether any shard's position is greater in `left` than in `right`. Ignores shards that only one argument has.
 bool is_ahead_of(const LogPositions& left, const LogPositions& right);
 
 }  // namespace asterism::streams

@@ -1,4 +1,4 @@
-// When the views of a topic use the nodes of its partitions.
+// The setting for how large a backlog must be before a partition's own node computes it for the topic's views.
 #pragma once
 
 #include "front/service/service_settings.h"

@@ -1,4 +1,4 @@
-// Has the nodes of partitions summarize their backlogs for a flow, ahead of its steps.
+// Asks the nodes of partitions to summarize their backlogs for a flow, ahead of the flow's steps.
 #pragma once
 
 #include "services/streams/flow/flows.h"
@@ -10,7 +10,7 @@ namespace asterism::streams {
 /// Used by one core.
 class Spreader {
  public:
-  /// Without a summary, and unless it is awaited, the caller reads these records itself.
+  /// If there is no summary and none is awaited, the caller reads the backlog's records itself.
   struct Offer {
     std::optional<SourceNews::Summary> summary{};
     bool is_awaited = false;
@@ -22,7 +22,7 @@ class Spreader {
 
   /// Forgets the summaries that no view can take any more.
   void keep_for(const Schema& schema, const Positions& positions);
-  /// Asks for a summary if the backlog is large, and has none yet.
+  /// Returns the backlog's summary if it has arrived. Requests one if the backlog is large and has none yet.
   Offer offer(const Schema& schema, const std::vector<ViewProgress>& views, const Backlog& backlog);
 
  private:
@@ -31,7 +31,7 @@ class Spreader {
     NodeId node;
     Instant asked_at;
     std::shared_ptr<const proto::Request::Summarize> request;
-    std::shared_ptr<const proto::Summary> summary{};  // null until it has come
+    std::shared_ptr<const proto::Summary> summary{};  // null until the summary has arrived
     size_t bytes = 0;
   };
 
@@ -49,9 +49,9 @@ class Spreader {
   const uint32_t flow_;
   const std::function<void()> wake_;
   std::multimap<PartitionId, std::shared_ptr<Asked>> asked_;
-  /// Partitions whose summary has failed are not spread until then.
+  /// After a partition's summary has failed, this node reads the partition itself until the given time.
   std::map<PartitionId, Instant> local_until_;
-  int32_t turn_ = 0;  // a partition; see worker_for()
+  int32_t turn_ = 0;  // the partition whose leader has the next turn; see worker_for()
   TaskGroup tasks_;
 };
 

@@ -1,12 +1,12 @@
-// What a node does with a partition, usually its own, for a flow that is led anywhere.
+// Summarizes a partition, usually one of this node, for a flow that any node may lead.
 #pragma once
 
 #include "services/streams/flow/flows.h"
 
 namespace asterism::streams {
 
-/// Reads records from the request's first offset on, for about a second at most. It stores nothing, so a request may be
-/// repeated or lost. After any error the flow's leader reads these records itself, and finds out what they mean.
+/// Reads records from the request's first offset on, for about a second at most. Stores nothing, so a request may be
+/// retried or lost. After any error the flow's leader reads these records itself, and handles the cause.
 Task<Result<proto::Summary>> summarize_partition(Flows& flows, uint64_t catalog_version,
                                                  proto::Request::Summarize request);
 

@@ -1,4 +1,4 @@
-// SQL's types in DuckDB's words. Pure.
+// Maps SQL's types to DuckDB's types. Pure.
 #pragma once
 
 #include "services/streams/parquet/parquet.pb.h"
@@ -8,26 +8,26 @@ namespace asterism::streams::parquet {
 
 inline constexpr int32_t decimal_digits_max = 38;
 
-/// A type as DuckDB holds it. Each numeric has digits and a scale there.
+/// A type as DuckDB holds it. In DuckDB every numeric has a precision and a scale.
 struct DuckType {
   Type type = Type::unknown;
   TypeLimit decimal{};
   bool operator==(const DuckType&) const = default;
 
-  /// "DECIMAL(8,2)[]".
+  /// Returns DuckDB's name for the type, such as "DECIMAL(8,2)[]".
   std::string name() const;
 };
 
-/// A file's column, by the name that DuckDB gives its type. It gets the narrowest type that has all its values.
+/// Describes a file's column from DuckDB's name for its type. Chooses the narrowest SQL type that holds all its values.
 wire::Column column_of_file(std::string name, std::string_view duckdb_type);
-/// Of a result of column_of_file().
+/// Returns the DuckDB type of a column that column_of_file() has returned.
 DuckType type_in_file(const wire::Column& column);
 
 /// Whether a column of an Iceberg table can read a data file's column. The conversion then keeps each value, or fails
 /// for one that is out of range. Any other cast could round a number or reinterpret a string.
 bool fits_iceberg_column(const DuckType& stored, const Column& column);
 
-/// The number by which DuckDB holds a date or a timestamp. None if it has no such value.
+/// Returns the number that DuckDB stores for a date or a timestamp, or none if DuckDB cannot represent the value.
 std::optional<int64_t> duckdb_time(Type type, int64_t time);
 
 }  // namespace asterism::streams::parquet

@@ -5,12 +5,13 @@
 
 namespace asterism::streams::parquet {
 
-/// Those of the first file. A column is a bigint or a date if all files have one there, and else a text.
+/// Returns the columns that the first file's folders name. A column is a bigint or a date if all its values are, and
+/// else a text.
 Columns folder_columns(std::string_view table_path, const FileListing& listing);
 
 struct FolderValues {
-  std::vector<uint32_t> columns;  // those that the file's folders name
-  Row row;                        // of the table; the other columns are null
+  std::vector<uint32_t> columns;  // the indexes of the columns that the file's folders name
+  Row row;                        // a row of the table; the other columns are null
 };
 /// Errors: those of parse_text() and fit().
 SqlResult<FolderValues> folder_values(std::string_view table_path, std::string_view file_path, const Columns& columns);

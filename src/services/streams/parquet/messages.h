@@ -1,4 +1,4 @@
-// Columns and errors as parquet.proto has them.
+// Converts columns and errors to and from the messages of parquet.proto.
 #pragma once
 
 #include "engine/base/bytes.h"
@@ -8,17 +8,17 @@
 
 namespace asterism::streams::parquet {
 
-/// The hidden command of this program that is a worker.
+/// The hidden command that runs this program as a worker.
 inline constexpr std::string_view worker_command = "parquet-worker";
 
-/// A message between a node and its worker is its length in four bytes, little-endian, and at most so many bytes.
+/// The size limit of a message between a node and its worker. A 4-byte little-endian length precedes each message.
 inline constexpr size_t message_bytes_max = 48 << 20;
 
-/// Iceberg's fields for a row's file and its number there. No file stores them.
+/// Iceberg's field ids for a row's file and for the row's position in that file. No file stores these fields.
 inline constexpr int32_t file_field_id = 2147483646, position_field_id = 2147483645;
 constexpr bool is_place_field(int32_t id) { return id == file_field_id || id == position_field_id; }
 
-/// `rows` has a bit for each of a file's first rows.
+/// `rows` is a bitmap of a file's deleted rows. Rows beyond its end are not deleted.
 inline bool is_deleted(BytesView rows, uint64_t row) {
   return row / 8 < rows.size() && (rows[row / 8] >> row % 8 & 1) != 0;
 }
@@ -34,9 +34,9 @@ Result<Column> from_wire(const wire::Column& column);
 wire::Outcome outcome_of(const SqlError& error);
 SqlStatus status_of(const wire::Outcome& outcome);
 
-/// The place of the file's column that has this name, or else has it in another letter case.
+/// Returns the index of the file's column `name`. Without an exact match, letter case is ignored.
 std::optional<size_t> find_column(const std::vector<wire::Column>& of_file, std::string_view name);
-/// That a table's column can have the values of the file's. Errors: feature_not_supported, datatype_mismatch.
+/// Checks that the file's column can be read as the type `wanted`. Errors: feature_not_supported, datatype_mismatch.
 SqlStatus check_readable(const wire::Column& of_file, Type wanted);
 
 }  // namespace asterism::streams::parquet

@@ -9,13 +9,13 @@
 
 namespace asterism::streams::parquet {
 
-/// It takes a wire::Request.
+/// The payload of this RPC is a wire::Request.
 inline constexpr RpcMethod scan_rpc = 1002;
 
-/// Yields a row list, which is empty at the end.
+/// Returns the next row list to write, which is empty at the end.
 using RowsToWrite = std::function<Task<SqlResult<Bytes>>()>;
 
-/// Made before the metadata log is replayed. Used by one core.
+/// Created before the metadata log is replayed. Used by one core.
 class ParquetFiles {
  public:
   static constexpr size_t scans_max = 2, writes_max = 2;
@@ -25,9 +25,9 @@ class ParquetFiles {
   void start();
   void stop();
 
-  /// Those of the table's first file, and of its folders. The table must outlive the task, here and in check_table().
+  /// Returns the columns of the table's first file and its folders. Here and below, the table must outlive the task.
   Task<SqlResult<Columns>> find_columns(const Entry& table);
-  /// That its first file, or a folder of that, has each of its columns in a type that fits.
+  /// Checks that the first file, or one of its folders, has each of the table's columns in a compatible type.
   Task<SqlStatus> check_table(const Entry& table);
 
   /// The file appears when it is complete and durable, and replaces one of that name.
@@ -45,15 +45,15 @@ class ParquetFiles {
   bool is_running_ = false;
   WaitQueue started_;
   Workers workers_;
-  /// Apart, because a write waits for the scans of its query, and other definitions wait for a description.
+  /// Separate limits, because a write waits for its query's scans, and other definitions wait for a description.
   Semaphore scans_{scans_max}, writes_{writes_max}, descriptions_{1};
-  std::multiset<uint64_t> wanted_;  // the query of each request that is served, unless it is cancelled
+  std::multiset<uint64_t> wanted_;  // the query of each request in flight, unless it is cancelled
   TaskGroup tasks_;
 };
 
-/// A request for that version of one of the table's files, without its job's kind.
+/// Returns a request for this version of one of the table's files. The job's kind is not set.
 wire::Request request_for(const Entry& table, const std::string& path, const FileAccess::Info& file);
-/// The outcome's error. It names the file if it is about the file.
+/// Returns the outcome's error, if any. An error that concerns the file is prefixed with `path`.
 SqlStatus status_of_file(const wire::Outcome& outcome, std::string_view path);
 
 }  // namespace asterism::streams::parquet

@@ -1,4 +1,4 @@
-// A node's worker processes, from their first use until they are idle.
+// A node's pool of worker processes, which start on demand and end after an idle time.
 #pragma once
 
 #include <functional>

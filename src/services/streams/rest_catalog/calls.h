@@ -8,14 +8,14 @@ namespace asterism::streams::iceberg {
 
 struct RestCall {
   const ServiceContext& context;
-  ClusterDatabase& database;  // its schema has all that was changed before the request
+  ClusterDatabase& database;  // its schema includes all changes made before the request
   Semaphore& computations;
   const HttpRequest& request;
   Requester requester;
   json::object body{};
-  std::string schema{}, table{};  // those that the path names
+  std::string schema{}, table{};  // the names from the request's path
 
-  /// As run_computation().
+  /// Runs `work` by run_computation(), once `computations` grants a permit.
   template <class Work>
   Task<std::invoke_result_t<Work&>> compute(Work work) {
     const Semaphore::Permit turn = co_await computations.acquire();
@@ -23,11 +23,11 @@ struct RestCall {
   }
 };
 
-/// An empty object is answered without a body.
+/// An empty object becomes a response without a body.
 using RestAnswer = SqlResult<json::object>;
 
 struct RestOperation {
-  /// As the specification writes them: "GET /v1/{prefix}/namespaces/{namespace}". This catalog has no prefix.
+  /// Method and path as in the specification: "GET /v1/{prefix}/namespaces/{namespace}". This catalog has no prefix.
   std::string_view endpoint;
   Task<RestAnswer> (*serve)(RestCall&);
   std::string_view audited_as{};

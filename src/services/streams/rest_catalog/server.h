@@ -1,4 +1,4 @@
-// Iceberg's REST catalog: HTTP, logins, and errors in its words.
+// The HTTP server of Iceberg's REST catalog: it checks logins, and converts errors to the catalog's format.
 #pragma once
 
 #include "front/access/request_limits.h"

@@ -8,15 +8,15 @@ namespace asterism::streams {
 
 /// Adds the hidden columns of such a table. Errors: duplicate_column.
 SqlStatus add_change_columns(Relation& table);
-/// Whether one of the needed columns tells of all declared ones.
+/// Whether the hidden column _before or _unchanged is needed. These two describe all declared columns.
 bool needs_whole_changes(const Relation& table, const std::vector<bool>& needed);
 
 class ChangeDecoder {
  public:
-  /// As FeedDecoder's.
+  /// The arguments are those of FeedDecoder's constructor.
   ChangeDecoder(const Entry& source, const std::vector<bool>& needed, const std::vector<std::string>& columns);
 
-  /// The error is a row of error_columns().
+  /// Returns the change's row, or an error as a row of error_columns().
   std::expected<Row, Row> decode(const LoggedTransaction& transaction, const LoggedChange& change);
 
  private:
@@ -25,8 +25,8 @@ class ChangeDecoder {
   void set(FeedRow& row, std::string_view column, std::string text) const;
 
   FeedDecoder decoder_;
-  std::map<std::string, size_t, std::less<>> places_;  // of the values in a row, by their columns
-  Columns declared_;                                   // those that needs_whole_changes() asks for
+  std::map<std::string, size_t, std::less<>> places_;  // the index of each column's value in a row, by column name
+  Columns declared_;                                   // the declared columns; empty unless needs_whole_changes()
 };
 
 }  // namespace asterism::streams

@@ -1,4 +1,4 @@
-// The columns of a table that declares none, from its file or its schema. Pure.
+// Infers the columns of a table that declares none from its file or its schema. Pure.
 #pragma once
 
 #include "front/service/schema_access.h"
@@ -7,18 +7,18 @@
 
 namespace asterism::streams {
 
-// Names are in lower case, unless two would then be the same. Errors of all: invalid_table_definition.
+// Column names are lowercased, unless two would then be the same. Errors of all functions: invalid_table_definition.
 
-/// Leaves out those without a name.
+/// Checks and lowercases the names, and drops the columns that have no name.
 SqlResult<Columns> with_usable_names(Columns columns);
-/// Of a file that begins with `sample`, or is that if `is_whole`. A header's columns are texts, because no sample shows
-/// what later rows hold.
+/// Infers the columns from `sample`, which is the file's beginning, or the whole file if `is_whole`. Columns named by a
+/// header are texts, because no sample shows what later rows hold.
 SqlResult<Columns> columns_of_file(const proto::Source& source, BytesView sample, bool is_whole);
-/// Of Avro or Protobuf.
+/// Returns the columns of an Avro or Protobuf schema.
 SqlResult<Columns> columns_of_schema(const proto::Source& source, const SchemaAccess::Schema& schema);
 
-/// For the only record of a JSON file. If it has none of the columns, and wraps an array of objects, this is a message
-/// that says so.
+/// Takes the only record of a JSON file. If the record has none of the columns and wraps an array of objects, returns a
+/// message that says so.
 std::optional<std::string> wrapped_rows_in(BytesView record, const Columns& columns);
 
 }  // namespace asterism::streams

@@ -1,4 +1,4 @@
-// Keys and values behind the header of a schema registry, as JSON and back. Any one thread may use it.
+// Converts keys and values with a schema registry's header to JSON and back. Any one thread may use a RegistryFormat.
 #pragma once
 
 #include "front/formats/protobuf_schema.h"
@@ -10,9 +10,9 @@ namespace asterism::streams {
 
 class AvroTypes;
 
-/// None for a format without that header.
+/// Returns the registry's format for a source format, or none if its records have no such header.
 std::optional<SchemaAccess::Format> registry_format_of(proto::Source::Format format);
-/// Whether its records can be read only with their schemas.
+/// Whether records of this format can be read only with their schemas.
 bool needs_schemas(proto::Source::Format format);
 /// "Avro", "JSON" or "Protobuf".
 std::string_view title_of(SchemaAccess::Format format);
@@ -22,12 +22,12 @@ class RegistryFormat {
   /// Errors: invalid_parameter_value.
   static SqlResult<RegistryFormat> create(const SchemaAccess::Schema& schema);
 
-  /// The bytes begin with the header. `row_depth` and the errors are as for json_of_avro() and json_of_protobuf().
+  /// Converts bytes that begin with the header. `row_depth` and errors: as for json_of_avro() and json_of_protobuf().
   SqlResult<std::string> read(BytesView bytes, size_t row_depth) const;
-  /// With the header. It does not check JSON against its schema. Errors: as avro_of_json() and protobuf_of_json().
+  /// Encodes with the header. JSON is not checked against its schema. Errors: as avro_of_json(), protobuf_of_json().
   SqlResult<Bytes> write(std::string_view jsonb) const;
 
-  /// Null for another format.
+  /// Null unless the format is Avro.
   const AvroTypes* avro() const { return avro_.get(); }
 
  private:

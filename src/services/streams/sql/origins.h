@@ -9,19 +9,19 @@
 namespace asterism::streams::sql {
 
 struct TracedPlan {
-  Origins origins{};  // of the result's columns
-  /// feature_not_supported for the first use of a column that may give another answer than its source would.
+  Origins origins{};  // the origins of the result's columns
+  /// The error feature_not_supported for the first use of a column that may give another answer than its source would.
   SqlStatus comparisons{};
 };
 
 /// `origins_of` is called for each input that reads rows. `order` sorts the result.
 TracedPlan trace_origins(const Plan& plan, std::span<const SortKey> order,
                          const std::function<Origins(RelationId)>& origins_of);
-/// TracedPlan::comparisons for expressions over a row with these origins.
+/// Returns TracedPlan::comparisons for expressions over a row with these origins.
 SqlStatus check_comparisons(std::span<const Expression> expressions, const Origins& row);
 
-/// A cast from text to text, and COLLATE, compute nothing. These stand for them in a plan, so that a trace sees them.
-/// Behind a cast a text keeps only its collation, and behind COLLATE it compares by its bytes.
+/// A cast from text to text and COLLATE compute nothing, so these marks represent them in a plan for the trace. After a
+/// cast a text keeps only its collation, and after COLLATE it compares by its bytes.
 Expression cast_mark(Expression text);
 Expression collation_mark(Expression text);
 

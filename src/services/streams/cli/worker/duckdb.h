@@ -16,7 +16,7 @@ struct RawResult {
   uint64_t fields[6]{};
 };
 
-/// Each member is the function duckdb_NAME. An `int` result is 0 for a success.
+/// Each member NAME points to the function duckdb_NAME. An `int` result is 0 on success.
 struct DuckApi {
   using Callback = void (*)(Handle);
 
@@ -67,17 +67,17 @@ struct DuckApi {
 /// Set by DuckDb::open().
 extern DuckApi duck;
 
-/// Of a chunk.
+/// The most rows that a DuckDB chunk holds.
 inline constexpr size_t chunk_rows_max = 2048;
 
-/// A statement that runs while its chunks are fetched. One exists at a time.
+/// A statement that runs while its chunks are fetched. Only one may exist at a time.
 class DuckResult {
  public:
   DuckResult() = default;
   DuckResult(const DuckResult&) = delete;
   ~DuckResult();
 
-  /// The chunk is valid until the next call. Null at the end. Errors: as DuckDb::run().
+  /// Returns the next chunk, which is valid until the next call, or null at the end. Errors: as DuckDb::run().
   SqlResult<Handle> next_chunk();
 
   Handle statement = nullptr;
@@ -87,7 +87,7 @@ class DuckResult {
   Handle chunk_ = nullptr;
 };
 
-/// It lasts as long as its process, and works only on the thread that calls it.
+/// The database lasts as long as its process, and computes only on the calling thread.
 class DuckDb {
  public:
   /// Loads the library. The database has no extensions, and opens no file but `paths`. Errors: unsupported, with

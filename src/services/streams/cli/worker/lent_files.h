@@ -1,18 +1,18 @@
-// The only two files that DuckDB may open. Both are in memory, and stand for a file of the cluster that the node has.
+// The only two files that DuckDB may open. Both are in memory, and stand in for a cluster file that the node has open.
 #pragma once
 
 #include "engine/runtime/real/loaded_library.h"
 
 namespace asterism::streams::parquet {
 
-/// Call it once, before the others. Errors: io.
+/// Creates both files. Call it once, before the other functions. Errors: io.
 Status make_lent_files();
 
-/// The input has only a size, and the library's reads of it ask the node: DuckDB's C API takes no file system of the
-/// caller's. Errors: unsupported, io.
+/// Redirects the library's reads of the input to the node; the input file itself has only a size. DuckDB's C API
+/// accepts no custom file system. Errors: unsupported, io.
 Status lend_input_to(const LoadedLibrary& library);
 std::string input_path();
-/// The input is another file from now on. Errors: io.
+/// Makes the input stand for another file, of `bytes` bytes. Errors: io.
 Status begin_input(uint64_t bytes);
 
 std::string output_path();

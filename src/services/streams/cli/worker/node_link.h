@@ -7,7 +7,7 @@
 
 namespace asterism::streams::parquet {
 
-// Errors of all: closed, io.
+// Errors of all functions: closed, io.
 Result<Bytes> receive_from_node();
 Status tell_node(const wire::Call& call);
 Result<Bytes> ask_node(const wire::Call& call);

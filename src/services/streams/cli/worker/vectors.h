@@ -9,11 +9,11 @@
 
 namespace asterism::streams::parquet {
 
-/// The chunk's columns have these types. Errors: those of a value that SQL's type lacks, such as a text with a NUL.
+/// `types` are the chunk's column types. Errors: those for a value that its SQL type rejects, such as text with a NUL.
 SqlResult<std::vector<Row>> rows_of_chunk(Handle chunk, std::span<const DuckType> types);
 
-/// Sets one row of a chunk. No value is rounded, and none is an interval. Errors: numeric_value_out_of_range,
-/// datetime_field_overflow, out_of_memory.
+/// Sets one row of a chunk, and never rounds a value. The row must have no interval. Errors:
+/// numeric_value_out_of_range, datetime_field_overflow, out_of_memory.
 SqlStatus put_row(Handle chunk, size_t index, std::span<const DuckType> types, const Row& row);
 
 }  // namespace asterism::streams::parquet

@@ -3,7 +3,7 @@
 
 namespace asterism::streams::parquet {
 
-/// Does one job after the other, until its node has gone.
+/// Runs the node's jobs one at a time, until the node closes the connection.
 int run_worker();
 
 }  // namespace asterism::streams::parquet
