@@ -121,7 +121,7 @@ Task<void> Connection::read_requests() {
     read_bytes = bytes->size() == read_bytes ? std::min(2 * read_bytes, read_bytes_most) : read_bytes_least;
     if (parting_) continue;
     decoder_.feed(*bytes);
-    *bytes = Bytes();
+    Bytes().swap(*bytes);
     look_ahead();
     for (uint32_t taken = 1; !pipeline_.closed() && !parting_; ++taken) {
       if (taken % requests_in_turn == 0) co_await pause();

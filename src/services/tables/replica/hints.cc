@@ -109,7 +109,7 @@ Task<Status> Hints::store_all(NodeId target, std::vector<Bytes> mutations) {
   }
   std::vector<Replica::Change> changes;
   changes.reserve(count);
-  for (const Bytes& mutation : mutations) {
+  for (const Bytes& mutation : std::exchange(mutations, {})) {
     Bytes value;
     ByteWriter out(value);
     out.u64_le(static_cast<uint64_t>(executor_.clock().wall_now().us));

@@ -117,7 +117,7 @@ Task<Status> Replica::write_many(std::vector<Bytes> mutations, Durability durabi
 Task<Status> Replica::write_own(std::vector<Change> changes) {
   Bytes payload;
   ByteWriter out(payload);
-  for (const Change& change : changes) {
+  for (const Change& change : std::exchange(changes, {})) {
     out.u8(change.value ? 1 : 0);
     out.sized(change.key);
     if (change.value) out.sized(*change.value);

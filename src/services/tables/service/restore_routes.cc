@@ -140,7 +140,7 @@ RestoreRoutes::Answer RestoreRoutes::write_rows(HttpRequest request) {
     CO_TRY_STATUS(co_await member_.metadata.applied(applied, deadline));
   }
   CO_TRY(std::vector<Group> groups, co_await group(request.body));
-  request.body = Bytes();
+  Bytes().swap(request.body);
   std::optional<Error> failed;
   TaskGroup writing(executor_);
   for (Group& each : groups)
