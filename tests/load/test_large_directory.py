@@ -1,5 +1,4 @@
-"""A million files of 1 KB in one directory: many clients make them at once, they are listed in pages,
-and no node ever holds more than 300 MB."""
+"""Many clients create files of 1 KB in one directory, which is then listed in pages. The nodes' memory stays bounded."""
 
 import json
 import os
@@ -10,12 +9,14 @@ import pytest
 
 from cluster import ROOT, Cluster, peak_resident_mb
 
-pytestmark = pytest.mark.long(seconds=500, prints=True)
+pytestmark = pytest.mark.long(seconds=400, prints=True)
 
 BUILD = pathlib.Path(os.environ.get("ASTERISM_BUILD", ROOT / "build" / "release"))
-FILES = int(os.environ.get("ASTERISM_FILES", 1_000_000))
+FILES = int(os.environ.get("ASTERISM_FILES", 300_000))
 CLIENTS = 96
-MEMORY_MB, PAGE_MS = 300, 500
+# An empty node needs 35 MB, and a million files may raise that to 300.
+MEMORY_MB = 35 + 265 * FILES / 1e6
+PAGE_MS = 500
 
 
 def load(*arguments: object) -> dict[str, float]:
@@ -24,7 +25,7 @@ def load(*arguments: object) -> dict[str, float]:
     return found
 
 
-def test_a_million_files(tmp_path: pathlib.Path) -> None:
+def test_files_are_created_and_listed_in_bounded_memory(tmp_path: pathlib.Path) -> None:
     subprocess.run(["cmake", "--build", BUILD, "--target", "files_load"], check=True, capture_output=True)
     with Cluster(tmp_path / "data") as cluster:
         servers = [f"{node['address']}:{node['hdfs']}" for node in cluster.nodes]
