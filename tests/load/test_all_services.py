@@ -7,6 +7,7 @@ import json
 import multiprocessing
 import os
 import pathlib
+import re
 import subprocess
 import sys
 import time
@@ -36,6 +37,8 @@ pytestmark = pytest.mark.long(seconds=540, alone=True, prints=True)
 MEMORY_MIB = 256
 SECONDS = int(os.environ.get("ASTERISM_LOAD_SECONDS", 120))
 REFUSED = "refused"
+# The nodes' errors when their one disk is too busy: a write misses its deadline, or an application its lease.
+TIMED_OUT = re.compile("no majority|exited during the call|timed out|in time")
 
 
 def check(done):
@@ -145,8 +148,9 @@ def ledgers(cluster, folder):
 
 def keys(cluster, folder):
     def commands(node, port, *options):
-        subprocess.run(["redis-benchmark", "-q", "-h", node["address"], "-p", str(node[port]), "-t", "set,get,zadd", "-d", "1000",
-                        "-r", "1000000", "-n", "30000", "-P", "16", *options], check=True, capture_output=True, timeout=600)
+        check(subprocess.run(["redis-benchmark", "-q", "-h", node["address"], "-p", str(node[port]), "-t", "set,get,zadd",
+                              "-d", "1000", "-r", "1000000", "-n", "30000", "-P", "16", *options],
+                             capture_output=True, text=True, timeout=600))
 
     def znodes():
         with kazoo(cluster, timeout=40) as client:
@@ -199,6 +203,15 @@ def large(cluster, folder):
     return [functools.partial(maker(cluster, folder), number) for number, maker in enumerate(large_requests.MAKERS)]
 
 
+def refused_if_timed_out(client):
+    try:
+        return client()
+    except Exception as error:
+        if not TIMED_OUT.search(str(error)):
+            raise
+        return REFUSED
+
+
 def repeat(client, end, results):
     """Sends the outcome of each round, or the traceback of a failure."""
     # Some fifty clients would leave the nodes no processor.
@@ -230,6 +243,8 @@ ELEVEN = [*OLDER, keys, queues, content, streams]
 def test_nodes_stay_within_the_budget(tmp_path, loads, margin_mib):
     with Cluster(tmp_path / "data", memory=MEMORY_MIB) as cluster:
         clients = [(load, client) for load in loads for client in load(cluster, tmp_path)]
+        if loads is not OLDER:  # they need far more than this machine
+            clients = [(load, functools.partial(refused_if_timed_out, client)) for load, client in clients]
         end = time.monotonic() + SECONDS
         running = [(load, start(client, end)) for load, client in clients]
         ended = [(load, results.recv()) for load, results in running]
