@@ -7,11 +7,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <boost/asio/posix/stream_descriptor.hpp>
 #include <cerrno>
 #include <cstdlib>
 
-#include "engine/runtime/real/impl.h"
+#include "engine/runtime/real/loop_descriptor.h"
 #include "engine/runtime/real/system_file.h"
 
 namespace asterism {
@@ -99,37 +98,25 @@ FileLock::~FileLock() {
 
 namespace {
 
-struct WatchState : std::enable_shared_from_this<WatchState> {
-  WatchState(RealCore::Impl& core, int descriptor, std::function<void()> function)
-      : inotify(core.io, descriptor), changed(std::make_shared<std::function<void()>>(std::move(function))) {}
-
-  void wait() {
-    inotify.async_read_some(boost::asio::buffer(buffer),
-                            [self = shared_from_this()](const boost::system::error_code& error, size_t) {
-                              if (error || !self->changed) return;
-                              self->wait();
-                              // Kept alive, because the function may destroy the watch, which empties the member.
-                              const auto function = self->changed;
-                              (*function)();
-                            });
-  }
-
-  boost::asio::posix::stream_descriptor inotify;
-  std::shared_ptr<std::function<void()>> changed;
-  char buffer[4096];
-};
-
 class RealFolderWatch final : public FolderWatch {
  public:
-  explicit RealFolderWatch(std::shared_ptr<WatchState> state) : state_(std::move(state)) { state_->wait(); }
-  ~RealFolderWatch() override {
-    state_->changed = nullptr;
-    boost::system::error_code ignored;
-    (void)state_->inotify.close(ignored);
+  RealFolderWatch(RealCore& core, Descriptor inotify, std::function<void()> changed)
+      : inotify_(core, std::move(inotify)) {
+    wait(std::move(changed));
   }
 
  private:
-  std::shared_ptr<WatchState> state_;
+  void wait(std::function<void()> changed) {
+    inotify_.wait_readable([this, changed = std::move(changed)](const Status&) {
+      char events[4096];
+      const bool has_events = ::read(inotify_.number(), events, sizeof events) > 0;
+      wait(changed);
+      // Last, because the function may destroy the watch.
+      if (has_events) changed();
+    });
+  }
+
+  LoopDescriptor inotify_;
 };
 
 }  // namespace
@@ -142,8 +129,7 @@ Result<std::unique_ptr<FolderWatch>> watch_folders(RealCore& core, const std::ve
     if (::inotify_add_watch(inotify.get(), folder.c_str(), IN_CREATE | IN_CLOSE_WRITE | IN_MOVED_TO | IN_DELETE) < 0)
       return std::unexpected(error_from_errno(errno, "watch " + folder));
   }
-  auto state = std::make_shared<WatchState>(core.impl(), inotify.release(), std::move(changed));
-  return std::make_unique<RealFolderWatch>(std::move(state));
+  return std::make_unique<RealFolderWatch>(core, std::move(inotify), std::move(changed));
 }
 
 }  // namespace asterism

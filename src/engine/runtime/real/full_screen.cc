@@ -4,10 +4,9 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-#include <boost/asio/posix/stream_descriptor.hpp>
 #include <cerrno>
 
-#include "engine/runtime/real/impl.h"
+#include "engine/runtime/real/loop_descriptor.h"
 #include "engine/runtime/real/process.h"
 #include "engine/runtime/real/system_file.h"
 #include "engine/runtime/real/terminal_mode.h"
@@ -20,44 +19,15 @@ constexpr const char* own_terminal = "/dev/tty";
 constexpr std::string_view begin_screen = "\x1b[?1049h\x1b[?25l\x1b[?7l\x1b[2J";
 constexpr std::string_view end_screen = "\x1b[?7h\x1b[?25h\x1b[?1049l";
 
-struct KeyState : std::enable_shared_from_this<KeyState> {
-  KeyState(RealCore::Impl& core, int number, std::function<void(char)> function)
-      : descriptor(core.io, number), key(std::move(function)) {}
-
-  void wait() {
-    descriptor.async_wait(boost::asio::posix::descriptor_base::wait_read,
-                          [self = shared_from_this()](const boost::system::error_code& error) {
-                            if (!error && self->key) self->take();
-                          });
-  }
-
-  void take() {
-    char typed[64];
-    const ssize_t got = ::read(descriptor.native_handle(), typed, sizeof typed);
-    if (got <= 0) return;
-    // A special key arrives as a whole, behind an escape.
-    for (ssize_t i = 0; i < got && typed[i] != '\x1b' && key; ++i) key(typed[i]);
-    if (key) wait();
-  }
-
-  boost::asio::posix::stream_descriptor descriptor;
-  std::function<void(char)> key;
-};
-
 class RealFullScreen final : public FullScreen {
  public:
   // The terminal is opened anew, because waiting on standard input would change it for others that have it.
   RealFullScreen(RealCore& core, Descriptor terminal, std::function<void(char)> key)
-      : mode_(terminal.get(), ICANON | ECHO),
-        keys_(std::make_shared<KeyState>(core.impl(), terminal.release(), std::move(key))) {
+      : terminal_(core, std::move(terminal)), mode_(terminal_.number(), ICANON | ECHO), key_(std::move(key)) {
     (void)write_descriptor(1, begin_screen);
-    keys_->wait();
+    wait_for_keys();
   }
-  ~RealFullScreen() override {
-    auto dropped = std::exchange(keys_->key, nullptr);
-    keys_->descriptor.cancel();
-    (void)write_descriptor(1, end_screen);
-  }
+  ~RealFullScreen() override { (void)write_descriptor(1, end_screen); }
   Status show(std::string_view lines) override {
     std::string frame = "\x1b[H";
     while (!lines.empty()) {
@@ -71,8 +41,20 @@ class RealFullScreen final : public FullScreen {
   }
 
  private:
+  void wait_for_keys() {
+    terminal_.wait_readable([this](const Status&) {
+      char typed[64];
+      const ssize_t got = ::read(terminal_.number(), typed, sizeof typed);
+      if (got <= 0) return;
+      // A special key arrives as a whole, behind an escape.
+      for (ssize_t i = 0; i < got && typed[i] != '\x1b'; ++i) key_(typed[i]);
+      wait_for_keys();
+    });
+  }
+
+  LoopDescriptor terminal_;
   TerminalMode mode_;
-  std::shared_ptr<KeyState> keys_;
+  const std::function<void(char)> key_;
 };
 
 }  // namespace

@@ -17,14 +17,13 @@ extern "C" {
 }
 
 #include <array>
-#include <boost/asio/posix/stream_descriptor.hpp>
 #include <cerrno>
 #include <charconv>
 #include <cstdlib>
 #include <span>
 
 #include "engine/runtime/real/files.h"
-#include "engine/runtime/real/impl.h"
+#include "engine/runtime/real/loop_descriptor.h"
 #include "engine/runtime/real/system_file.h"
 
 namespace asterism {
@@ -143,46 +142,24 @@ Status send_signal(const ProcessName& process, int signal) {
 
 namespace {
 
-struct ProcessWatchState : std::enable_shared_from_this<ProcessWatchState> {
-  ProcessWatchState(RealCore::Impl& core, int pidfd, std::function<void(ExitStatus)> function)
-      : descriptor(core.io, pidfd), ended(std::move(function)) {}
-
-  void wait() {
-    descriptor.async_wait(boost::asio::posix::descriptor_base::wait_read,
-                          [self = shared_from_this()](const boost::system::error_code& error) {
-                            auto function = std::exchange(self->ended, nullptr);
-                            if (error || !function) return;
-                            function(self->reap());
-                          });
+class RealProcessWatch final : public ProcessWatch {
+ public:
+  RealProcessWatch(RealCore& core, Descriptor pidfd, ProcessName process, std::function<void(ExitStatus)> ended)
+      : pidfd_(core, std::move(pidfd)), process_(process) {
+    pidfd_.wait_readable([this, ended = std::move(ended)](const Status&) { ended(reap()); });
   }
+  const ProcessName& process() const override { return process_; }
 
+ private:
   ExitStatus reap() {
     siginfo_t info{};
-    const int result = ::waitid(P_PIDFD, static_cast<id_t>(descriptor.native_handle()), &info, WEXITED | WNOHANG);
+    const int result = ::waitid(P_PIDFD, static_cast<id_t>(pidfd_.number()), &info, WEXITED | WNOHANG);
     if (result != 0 || info.si_pid == 0) return {};
     if (info.si_code == CLD_EXITED) return {.code = info.si_status, .signal = {}};
     return {.code = {}, .signal = info.si_status};
   }
 
-  boost::asio::posix::stream_descriptor descriptor;
-  std::function<void(ExitStatus)> ended;
-};
-
-class RealProcessWatch final : public ProcessWatch {
- public:
-  RealProcessWatch(std::shared_ptr<ProcessWatchState> state, ProcessName process)
-      : state_(std::move(state)), process_(process) {
-    state_->wait();
-  }
-  ~RealProcessWatch() override {
-    auto dropped = std::exchange(state_->ended, nullptr);
-    boost::system::error_code ignored;
-    (void)state_->descriptor.close(ignored);
-  }
-  const ProcessName& process() const override { return process_; }
-
- private:
-  std::shared_ptr<ProcessWatchState> state_;
+  LoopDescriptor pidfd_;
   ProcessName process_;
 };
 
@@ -207,52 +184,42 @@ std::vector<char*> arguments_of(const std::string& program, const std::vector<st
   return pointers;
 }
 
-struct LineState : std::enable_shared_from_this<LineState> {
-  LineState(RealCore::Impl& core, int number, std::function<void(std::optional<std::string>)> function)
-      : descriptor(core.io, number),
-        line(std::make_shared<std::function<void(std::optional<std::string>)>>(std::move(function))) {}
-
-  void wait() {
-    descriptor.async_read_some(boost::asio::buffer(buffer),
-                               [self = shared_from_this()](const boost::system::error_code& error, size_t got) {
-                                 if (!self->line) return;
-                                 self->text.append(self->buffer, got);
-                                 self->take_lines(error || self->text.size() > max_line_bytes);
-                               });
-  }
-
-  void take_lines(bool ended) {
-    // Kept alive, because the function may destroy the reader, which empties the member.
-    const auto function = line;
-    for (size_t end; line && (end = text.find('\n')) != std::string::npos;) {
-      std::string first = text.substr(0, end);
-      text.erase(0, end + 1);
-      (*function)(std::move(first));
-    }
-    if (!line) return;
-    if (!ended) return wait();
-    line = nullptr;
-    (*function)(std::nullopt);
-  }
-
-  static constexpr size_t max_line_bytes = 64 << 10;
-  boost::asio::posix::stream_descriptor descriptor;
-  std::shared_ptr<std::function<void(std::optional<std::string>)>> line;
-  std::string text;
-  char buffer[4096];
-};
-
 class RealLineReader final : public LineReader {
  public:
-  explicit RealLineReader(std::shared_ptr<LineState> state) : state_(std::move(state)) { state_->wait(); }
-  ~RealLineReader() override {
-    auto dropped = std::exchange(state_->line, nullptr);
-    boost::system::error_code ignored;
-    (void)state_->descriptor.close(ignored);
+  using OnLine = std::function<void(std::optional<std::string>)>;
+
+  RealLineReader(RealCore& core, Descriptor input, OnLine line)
+      : input_(core, std::move(input)), line_(std::make_shared<OnLine>(std::move(line))) {
+    wait();
   }
 
  private:
-  std::shared_ptr<LineState> state_;
+  static constexpr size_t max_line_bytes = 64 << 10;
+
+  void wait() {
+    input_.wait_readable([this](const Status&) { take_lines(); });
+  }
+
+  void take_lines() {
+    char buffer[4096];
+    const ssize_t got = ::read(input_.number(), buffer, sizeof buffer);
+    if (got < 0 && errno == EAGAIN) return wait();
+    if (got > 0) text_.append(buffer, static_cast<size_t>(got));
+    const bool has_ended = got <= 0 || text_.size() > max_line_bytes;
+    const std::shared_ptr<OnLine> line = line_;
+    for (size_t end; (end = text_.find('\n')) != std::string::npos;) {
+      std::string first = text_.substr(0, end);
+      text_.erase(0, end + 1);
+      (*line)(std::move(first));
+      if (line.use_count() == 1) return;  // the function has destroyed this reader
+    }
+    if (has_ended) return (*line)(std::nullopt);
+    wait();
+  }
+
+  LoopDescriptor input_;
+  const std::shared_ptr<OnLine> line_;
+  std::string text_;
 };
 
 }  // namespace
@@ -260,8 +227,7 @@ class RealLineReader final : public LineReader {
 Result<std::unique_ptr<ProcessWatch>> watch_process(RealCore& core, const ProcessName& process,
                                                     std::function<void(ExitStatus)> ended) {
   TRY(Descriptor descriptor, open_process(process));
-  auto state = std::make_shared<ProcessWatchState>(core.impl(), descriptor.release(), std::move(ended));
-  return std::make_unique<RealProcessWatch>(std::move(state), process);
+  return std::make_unique<RealProcessWatch>(core, std::move(descriptor), process, std::move(ended));
 }
 
 Result<Child> spawn(const SpawnOptions& options) {
@@ -306,7 +272,7 @@ Result<Child> spawn(const SpawnOptions& options) {
 
 std::unique_ptr<LineReader> read_lines(RealCore& core, int descriptor,
                                        std::function<void(std::optional<std::string>)> line) {
-  return std::make_unique<RealLineReader>(std::make_shared<LineState>(core.impl(), descriptor, std::move(line)));
+  return std::make_unique<RealLineReader>(core, Descriptor(descriptor), std::move(line));
 }
 
 bool end_with_parent(int parent, int signal) {

@@ -38,11 +38,11 @@ class RealProgram final : public Program {
 
  private:
   struct Output {
-    Endpoint socket;
+    LoopDescriptor socket;
     bool complete = false;
   };
   std::shared_ptr<void> slot_;
-  Endpoint control_, input_;
+  LoopDescriptor control_, input_;
   Output outputs_[2];
 };
 

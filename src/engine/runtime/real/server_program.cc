@@ -39,7 +39,7 @@ class PathListener final : public Listener {
 
  private:
   RealCore& core_;
-  Endpoint socket_;
+  LoopDescriptor socket_;
 };
 
 class RealServerProgram final : public ServerProgram {
@@ -76,7 +76,7 @@ class RealServerProgram final : public ServerProgram {
 
  private:
   RealCore& core_;
-  Endpoint log_;
+  LoopDescriptor log_;
   Descriptor memory_figures_;
   std::unique_ptr<Program> program_;
 };

@@ -19,13 +19,13 @@
 namespace asterism::worker_link {
 namespace {
 
-auto readable(Endpoint& from) {
+auto readable(LoopDescriptor& from) {
   return async<void>([&](auto done) { from.wait_readable(std::move(done)); });
 }
-auto next_message(Endpoint& from) {
+auto next_message(LoopDescriptor& from) {
   return async<Bytes>([&](auto done) { from.read(std::move(done)); });
 }
-auto send_message(Endpoint& to, Bytes bytes) {
+auto send_message(LoopDescriptor& to, Bytes bytes) {
   return async<void>([&](auto done) { to.write(std::move(bytes), std::move(done)); });
 }
 
@@ -112,7 +112,7 @@ class Supervision {
 
   /// Takes the descriptors of a Handover.
   Task<void> run(std::vector<Descriptor> ends) {
-    Endpoint control(core_, std::move(ends[0]));
+    LoopDescriptor control(core_, std::move(ends[0]));
     const Result<Bytes> request = co_await next_message(control);
     if (!request) co_return;
     options_ = decode_options(*request);
@@ -170,7 +170,7 @@ class Supervision {
   Task<Result<ProgramEnd>> wait_for_exit() {
     Descriptor pidfd(static_cast<int>(::syscall(SYS_pidfd_open, pid_, 0)));
     if (pidfd.get() < 0) co_return fail(error_from_errno(errno, "watch the program"));
-    Endpoint process(core_, std::move(pidfd));
+    LoopDescriptor process(core_, std::move(pidfd));
     const ProgramLimits& limits = options_.limits;
     Timer deadline(core_.executor());
     if (const Instant now = core_.clock().now(); limits.run_time > 0s && limits.run_time < Instant::never() - now)
@@ -192,8 +192,8 @@ class Supervision {
   }
 
   /// Holds one piece at a time, so a slow node blocks the program. A program that failed to start has no pipe.
-  Task<void> forward(std::optional<Endpoint>& pipe, Descriptor socket) {
-    Endpoint node(core_, std::move(socket));
+  Task<void> forward(std::optional<LoopDescriptor>& pipe, Descriptor socket) {
+    LoopDescriptor node(core_, std::move(socket));
     char* buffer = core_.impl().scratch.get();
     while (pipe) {
       (void)co_await readable(*pipe);
@@ -233,7 +233,7 @@ class Supervision {
   std::optional<Enclosure> enclosure_;
   int pid_ = 0;  // 0 unless the program runs
   Descriptor lifeline_;
-  std::optional<Endpoint> pipes_[2];  // standard output and error
+  std::optional<LoopDescriptor> pipes_[2];  // standard output and error
   uint64_t forwarded_bytes_ = 0;
   std::optional<ProgramLimit> killed_for_;
 };
@@ -247,7 +247,7 @@ Task<void> serve_node(RealCore& core) {
   std::set<int> running;
   TaskGroup programs(core.executor());
   // Closes before the programs' sockets, so that a node which has seen their errors starts a new worker.
-  Endpoint node(core, Descriptor(STDIN_FILENO));
+  LoopDescriptor node(core, Descriptor(STDIN_FILENO));
   while (true) {
     (void)co_await readable(node);
     Handover message;

@@ -2,8 +2,6 @@
 
 #include <fcntl.h>
 
-#include <boost/asio/write.hpp>
-
 namespace asterism::worker_link {
 
 Handover::Handover() {
@@ -27,6 +25,7 @@ Result<Ends> make_socket_pair() {
 }
 
 Result<Bytes> encode_options(const ProgramOptions& options) {
+  static_assert(program_options_bytes_max <= RealCore::Impl::scratch_bytes);
   if (options.arguments.empty()) return fail(ErrorCode::invalid_argument, "the name of the program is missing");
   if (options.limits.processor_time < 0s || options.limits.run_time < 0s)
     return fail(ErrorCode::invalid_argument, "a time limit of the program is negative");
@@ -76,46 +75,6 @@ Result<ProgramEnd> decode_end(BytesView bytes) {
   ProgramEnd end;
   in.rest().copy(reinterpret_cast<char*>(&end), sizeof end);
   return end;
-}
-
-void Endpoint::wait_readable(Callback<void> done) {
-  ASSERT(!*readable_);
-  *readable_ = std::move(done);
-  stream_.async_wait(stream_.wait_read, [pending = std::weak_ptr(readable_)](const boost::system::error_code&) {
-    if (const auto callback = pending.lock()) std::exchange(*callback, nullptr)({});
-  });
-}
-
-void Endpoint::read(Callback<Bytes> done) {
-  static_assert(program_options_bytes_max <= RealCore::Impl::scratch_bytes);
-  wait_readable([this, callback = std::move(done)](Status) mutable {
-    const ssize_t size = ::recv(number(), core_.scratch.get(), RealCore::Impl::scratch_bytes, 0);
-    if (size < 0 && errno == EAGAIN) return read(std::move(callback));
-    if (size <= 0) return callback(fail(ErrorCode::closed, "the connection between node and worker process ended"));
-    callback(Bytes(core_.scratch.get(), static_cast<size_t>(size)));
-  });
-}
-
-void Endpoint::write(Bytes bytes, Callback<void> done) {
-  ASSERT(!*written_);
-  *written_ = std::move(done);
-  const auto owned = std::make_shared<Bytes>(std::move(bytes));
-  const std::weak_ptr pending = written_;
-  // Asked between partial writes, when the stream may be gone. SIZE_MAX keeps a message in one system call.
-  auto next_size = [pending](const boost::system::error_code& error, size_t) {
-    return error || pending.expired() ? size_t{0} : SIZE_MAX;
-  };
-  auto ended = [owned, pending](const boost::system::error_code& error, size_t) {
-    if (const auto callback = pending.lock())
-      std::exchange(*callback, nullptr)(error ? fail(ErrorCode::closed, "write: {}", error.message()) : Status());
-  };
-  boost::asio::async_write(stream_, boost::asio::buffer(*owned), next_size, ended);
-}
-
-void Endpoint::close() {
-  ASSERT(!*written_);
-  boost::system::error_code ignored;
-  (void)stream_.close(ignored);
 }
 
 }  // namespace asterism::worker_link

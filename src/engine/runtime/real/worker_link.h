@@ -10,11 +10,9 @@
 #include <sys/socket.h>
 
 #include <array>
-#include <boost/asio/posix/stream_descriptor.hpp>
 
 #include "engine/ports/programs.h"
-#include "engine/runtime/real/impl.h"
-#include "engine/runtime/real/system_file.h"
+#include "engine/runtime/real/loop_descriptor.h"
 
 namespace asterism::worker_link {
 
@@ -46,27 +44,5 @@ Result<Bytes> encode_options(const ProgramOptions& options);
 ProgramOptions decode_options(BytesView bytes);
 Bytes encode_end(const Result<ProgramEnd>& end);
 Result<ProgramEnd> decode_end(BytesView bytes);
-
-/// A descriptor on a core's loop, with one wait or read and one write at a time. Destroying it drops their callbacks.
-class Endpoint {
- public:
-  Endpoint(RealCore& core, Descriptor descriptor) : core_(core.impl()), stream_(core_.io, descriptor.release()) {}
-  Endpoint(const Endpoint&) = delete;
-
-  int number() { return stream_.native_handle(); }
-  /// May complete early.
-  void wait_readable(Callback<void> done);
-  /// One message of a socket. Errors: closed.
-  void read(Callback<Bytes> done);
-  /// Errors: closed.
-  void write(Bytes bytes, Callback<void> done);
-  void close();
-
- private:
-  using Pending = std::shared_ptr<Callback<void>>;
-  RealCore::Impl& core_;
-  boost::asio::posix::stream_descriptor stream_;
-  Pending readable_ = std::make_shared<Callback<void>>(), written_ = std::make_shared<Callback<void>>();
-};
 
 }  // namespace asterism::worker_link
