@@ -9,6 +9,7 @@
 #include "engine/runtime/real/machine.h"
 #include "front/command/cluster_folder.h"
 #include "front/command/output.h"
+#include "front/command/run_task.h"
 #include "front/config/further_nodes.h"
 #include "front/http/json_members.h"
 
@@ -105,13 +106,11 @@ void turn_off_named(NodeConfig& config, std::string_view name) {
 }
 
 static void follow_supervisor(RealCore& core, NodeConfig& config) {
-  std::optional<Result<std::string>> answer;
-  ask_line(core, config.data_folder + "/../up.sock", R"({"action":"services-off"})", supervisor_limit,
-           [&](Result<std::string> line) { answer = std::move(line); });
-  core.run_until([&] { return answer.has_value(); }, start_limit);
-  if (!answer || !*answer) return;
+  const Result<std::string> answer = *run_task(
+      core, ask_line(core, config.data_folder + "/../up.sock", R"({"action":"services-off"})", supervisor_limit));
+  if (!answer) return;
   boost::system::error_code error;
-  const boost::json::value names = boost::json::parse(**answer, error);
+  const boost::json::value names = boost::json::parse(*answer, error);
   if (!names.is_array()) return;
   for (const boost::json::value& name : names.get_array())
     if (name.is_string()) turn_off_named(config, name.get_string());

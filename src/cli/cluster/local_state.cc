@@ -78,9 +78,8 @@ Result<bool> end_all_nodes(const std::vector<NodeConfig>& firsts, int signal) {
 Task<Status> start_again(RealCore& core, NodeConfig first) {
   const std::string question = JsonLine().text("node", first.name).text("action", "start").str();
   while (true) {
-    const Result<std::string> answer = co_await async<std::string>([&](auto done) {
-      ask_line(core, first.data_folder + "/../up.sock", question, restart_all_limit, std::move(done));
-    });
+    const Result<std::string> answer =
+        co_await ask_line(core, first.data_folder + "/../up.sock", question, restart_all_limit);
     if (!answer && answer.error().code == ErrorCode::unavailable) break;
     if (!answer) co_return fail(answer.error());
     if (*answer == "{}") co_return Status();

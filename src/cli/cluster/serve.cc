@@ -70,8 +70,7 @@ class ProcessEnvironment final : public NodeEnvironment {
   Task<Result<std::string>> ask_supervisor(std::string question) override {
     // Starting a node takes longest.
     constexpr Duration limit = 30s;
-    co_return co_await async<std::string>(
-        [&](auto done) { ask_line(core_, socket_, std::move(question), limit, std::move(done)); });
+    return ask_line(core_, socket_, std::move(question), limit);
   }
   std::string stories() const override { return simulation::stories_as_json(); }
   bool has_story(std::string_view name) const override { return simulation::find_story(name) != nullptr; }

@@ -3,21 +3,12 @@
 #include <linux/sockios.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
-#include <sys/un.h>
 #include <unistd.h>
 
-#include <boost/asio/local/datagram_protocol.hpp>
-
-#include <cstring>
-
-#include "engine/runtime/real/impl.h"
-#include "engine/runtime/real/socket_path.h"
+#include "engine/runtime/real/unix_socket.h"
 
 namespace asterism {
 namespace {
-
-using boost::asio::local::datagram_protocol;
-using boost::system::error_code;
 
 /// For a few dozen descriptors. A process that hangs holds up no more clients than these.
 constexpr int dealt_buffer_bytes = 16 << 10;
@@ -26,47 +17,6 @@ constexpr Duration behind_max = 500ms;
 
 std::string dealt_socket_path(const std::string& folder, uint16_t port) {
   return fmt::format("{}/port-{}.sock", folder, port);
-}
-
-/// A datagram of one byte, with room for one descriptor.
-struct DescriptorMessage {
-  DescriptorMessage() {
-    header.msg_iov = &part;
-    header.msg_iovlen = 1;
-    header.msg_control = control;
-    header.msg_controllen = sizeof control;
-  }
-  DescriptorMessage(const DescriptorMessage&) = delete;
-
-  char byte = 0;
-  iovec part{.iov_base = &byte, .iov_len = 1};
-  alignas(cmsghdr) char control[CMSG_SPACE(sizeof(int))] = {};
-  msghdr header{};
-};
-
-bool send_descriptor(int through, const std::string& path, int descriptor) {
-  const SocketPath place(path);
-  datagram_protocol::endpoint to(place.name);
-  DescriptorMessage message;
-  message.header.msg_name = to.data();
-  message.header.msg_namelen = static_cast<socklen_t>(to.size());
-  cmsghdr* const rights = CMSG_FIRSTHDR(&message.header);
-  rights->cmsg_level = SOL_SOCKET;
-  rights->cmsg_type = SCM_RIGHTS;
-  rights->cmsg_len = CMSG_LEN(sizeof descriptor);
-  std::memcpy(CMSG_DATA(rights), &descriptor, sizeof descriptor);
-  return ::sendmsg(through, &message.header, MSG_DONTWAIT | MSG_NOSIGNAL) == 1;
-}
-
-/// None if nothing waits. Errors: overloaded, if the kernel has closed the connection for lack of descriptors.
-Result<std::optional<Descriptor>> receive_descriptor(int from) {
-  DescriptorMessage message;
-  if (::recvmsg(from, &message.header, MSG_DONTWAIT | MSG_CMSG_CLOEXEC) < 0) return std::nullopt;
-  const cmsghdr* const rights = CMSG_FIRSTHDR(&message.header);
-  if (rights == nullptr || rights->cmsg_type != SCM_RIGHTS) return fail(error_from_errno(EMFILE, "accept"));
-  int descriptor = -1;
-  std::memcpy(&descriptor, CMSG_DATA(rights), sizeof descriptor);
-  return Descriptor(descriptor);
 }
 
 class DealingNetwork final : public Network {
@@ -85,7 +35,8 @@ class DealingNetwork final : public Network {
       const size_t whose = turn++ % (takers_.size() + 1);
       if (whose == 0) return false;
       Taker& taker = takers_[whose - 1];
-      return keeps_up(taker) && send_descriptor(taker.socket.get(), dealt_socket_path(taker.folder, port), accepted);
+      return keeps_up(taker) &&
+             send_descriptors(taker.socket.get(), {&accepted, 1}, dealt_socket_path(taker.folder, port)) == 0;
     });
   }
   void connect(const Address& address, Callback<std::unique_ptr<Stream>> done) override {
@@ -110,74 +61,46 @@ class DealingNetwork final : public Network {
   std::vector<Taker> takers_;
 };
 
-/// Outlives its listener until the handler that waits has run.
-struct TakingState : std::enable_shared_from_this<TakingState> {
-  explicit TakingState(RealCore::Impl& of) : core(of), socket(of.io) {}
-
-  void wait() {
-    socket.async_wait(datagram_protocol::socket::wait_read, [self = shared_from_this()](const error_code&) {
-      if (self->done) self->take();
-    });
-  }
-  void take() {
-    Result<std::optional<Descriptor>> received = receive_descriptor(socket.native_handle());
-    if (received && !*received) return wait();
-    auto callback = std::exchange(done, nullptr);
-    if (!received) return callback(fail(received.error()));
-    callback(make_accepted_stream(core, std::move(**received)));
-  }
-
-  RealCore::Impl& core;
-  datagram_protocol::socket socket;
-  Callback<std::unique_ptr<Stream>> done;
-};
-
 class TakingListener final : public Listener {
  public:
-  TakingListener(std::shared_ptr<TakingState> state, std::string path, Address local)
-      : state_(std::move(state)), path_(std::move(path)), local_(std::move(local)) {}
-  ~TakingListener() override {
-    const auto done = std::exchange(state_->done, nullptr);
-    (void)::unlink(path_.c_str());
-    error_code ignored;
-    (void)state_->socket.close(ignored);
-  }
+  TakingListener(RealCore& core, Descriptor socket, std::string path, Address local)
+      : core_(core), socket_(core, std::move(socket)), path_(std::move(path)), local_(std::move(local)) {}
+  ~TakingListener() override { (void)::unlink(path_.c_str()); }
+
   void accept(Callback<std::unique_ptr<Stream>> done) override {
-    ASSERT(!state_->done);
-    state_->done = std::move(done);
-    state_->wait();
+    receive_descriptors(socket_, [this, done = std::move(done)](Result<std::vector<Descriptor>> received) mutable {
+      // The kernel has closed the connection for lack of descriptors.
+      if (!received || received->empty()) return done(fail(error_from_errno(EMFILE, "accept")));
+      done(make_accepted_stream(core_.impl(), std::move(received->front())));
+    });
   }
   Address local_address() const override { return local_; }
 
  private:
-  const std::shared_ptr<TakingState> state_;
+  RealCore& core_;
+  LoopDescriptor socket_;
   const std::string path_;
   const Address local_;
 };
 
 class TakingNetwork final : public Network {
  public:
-  TakingNetwork(RealCore::Impl& core, std::string folder, std::function<bool(uint16_t)> is_own_port)
+  TakingNetwork(RealCore& core, std::string folder, std::function<bool(uint16_t)> is_own_port)
       : core_(core), folder_(std::move(folder)), is_own_port_(std::move(is_own_port)) {}
 
   Result<std::unique_ptr<Listener>> listen(const Address& address) override {
-    if (is_own_port_(address.port)) return core_.network->listen(address);
+    if (is_own_port_(address.port)) return core_.network().listen(address);
     const std::string path = dealt_socket_path(folder_, address.port);
-    const SocketPath place(path);
-    auto state = std::make_shared<TakingState>(core_);
-    (void)::unlink(path.c_str());  // of a process that was killed
-    error_code error;
-    (void)state->socket.open(datagram_protocol(), error);
-    if (!error) (void)state->socket.bind(place.name, error);
-    if (error) return fail(error_from_errno(error.value(), "listen on " + path));
-    return std::make_unique<TakingListener>(std::move(state), path, address);
+    Result<Descriptor> socket = bind_at_path(path, SOCK_DGRAM);
+    if (!socket) return fail(socket.error().code, "listen on {}", socket.error().message);
+    return std::make_unique<TakingListener>(core_, std::move(*socket), path, address);
   }
   void connect(const Address& address, Callback<std::unique_ptr<Stream>> done) override {
-    core_.network->connect(address, std::move(done));
+    core_.network().connect(address, std::move(done));
   }
 
  private:
-  RealCore::Impl& core_;
+  RealCore& core_;
   const std::string folder_;
   const std::function<bool(uint16_t)> is_own_port_;
 };
@@ -190,7 +113,7 @@ std::unique_ptr<Network> make_dealing_network(RealCore& core, std::vector<std::s
 
 std::unique_ptr<Network> make_taking_network(RealCore& core, std::string folder,
                                              std::function<bool(uint16_t)> is_own_port) {
-  return std::make_unique<TakingNetwork>(core.impl(), std::move(folder), std::move(is_own_port));
+  return std::make_unique<TakingNetwork>(core, std::move(folder), std::move(is_own_port));
 }
 
 }  // namespace asterism

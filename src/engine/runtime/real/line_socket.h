@@ -6,8 +6,9 @@
 #include <memory>
 #include <string>
 
+#include "engine/base/result.h"
 #include "engine/base/time.h"
-#include "engine/ports/callback.h"
+#include "engine/runtime/task.h"
 
 namespace asterism {
 
@@ -28,7 +29,6 @@ Result<std::unique_ptr<LineServer>> serve_lines(RealCore& core, const std::strin
                                                 std::function<void(std::string question, LineReply reply)> answer);
 
 /// Asks the server at `path`. Errors: unavailable (no server), closed, timeout, too_large (an answer over 64 KiB).
-void ask_line(RealCore& core, const std::string& path, std::string question, Duration limit,
-              Callback<std::string> done);
+Task<Result<std::string>> ask_line(RealCore& core, std::string path, std::string question, Duration limit);
 
 }  // namespace asterism

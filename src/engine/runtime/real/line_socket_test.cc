@@ -5,6 +5,7 @@
 
 #include "engine/runtime/real/core.h"
 #include "engine/runtime/real/files.h"
+#include "engine/runtime/task_group.h"
 
 namespace asterism {
 namespace {
@@ -18,8 +19,9 @@ struct LineSocket : testing::Test {
 
   Result<std::string> ask(std::string question, Duration limit = 5s) {
     std::optional<Result<std::string>> answer;
-    ask_line(core, path, std::move(question), limit, [&](Result<std::string> came) { answer = std::move(came); });
-    EXPECT_FALSE(answer.has_value());
+    const auto asking = [&]() -> Task<void> { answer = co_await ask_line(core, path, std::move(question), limit); };
+    TaskGroup tasks(core.executor());
+    tasks.spawn(asking());
     EXPECT_TRUE(core.run_until([&] { return answer.has_value(); }, 10s));
     return std::move(*answer);
   }

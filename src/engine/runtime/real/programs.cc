@@ -4,6 +4,7 @@
 
 #include "engine/runtime/real/process.h"
 #include "engine/runtime/real/server_program.h"
+#include "engine/runtime/real/unix_socket.h"
 #include "engine/runtime/real/worker_isolation.h"
 #include "engine/runtime/real/worker_link.h"
 
@@ -70,7 +71,9 @@ class RealPrograms final : public Programs, public ServerPrograms {
     return make_server_program(core_, std::move(program), std::move(log.reading));
   }
 
-  Result<std::unique_ptr<Listener>> listen(const std::string& path) override { return listen_at_path(core_, path); }
+  Result<std::unique_ptr<Listener>> listen(const std::string& path) override {
+    return listen_at_path(core_, path, 0666);
+  }
 
  private:
   Result<std::unique_ptr<Program>> start_with_input(const ProgramOptions& options, Ends input) {
@@ -82,8 +85,7 @@ class RealPrograms final : public Programs, public ServerPrograms {
     TRY(Ends output, make_socket_pair());
     TRY(Ends errors, make_socket_pair());
     TRY_STATUS(write_descriptor(control.writing.get(), request));
-    const Handover::Numbers ends{control.reading.get(), input.reading.get(), output.writing.get(),
-                                 errors.writing.get()};
+    const std::array ends{control.reading.get(), input.reading.get(), output.writing.get(), errors.writing.get()};
     Status sent = hand_over(ends);
     // A worker that is shutting down has closed its socket.
     if (!sent && sent.error().code == ErrorCode::closed && start_worker()) sent = hand_over(ends);
@@ -91,16 +93,11 @@ class RealPrograms final : public Programs, public ServerPrograms {
     return std::make_unique<RealProgram>(core_, slots_, std::move(control.writing), std::move(input.writing),
                                          std::move(output.reading), std::move(errors.reading));
   }
-  Status hand_over(const Handover::Numbers& numbers) {
-    Handover message;
-    cmsghdr* rights = CMSG_FIRSTHDR(&message.header);
-    rights->cmsg_level = SOL_SOCKET;
-    rights->cmsg_type = SCM_RIGHTS;
-    rights->cmsg_len = CMSG_LEN(sizeof numbers);
-    std::memcpy(CMSG_DATA(rights), numbers.data(), sizeof numbers);
-    if (::sendmsg(socket_.get(), &message.header, 0) > 0) return {};
-    if (errno == EAGAIN) return fail(ErrorCode::overloaded, "the worker process is busy: try again later");
-    return fail(error_from_errno(errno, "send to the worker process"));
+  Status hand_over(std::span<const int> ends) {
+    const int error = send_descriptors(socket_.get(), ends);
+    if (error == 0) return {};
+    if (error == EAGAIN) return fail(ErrorCode::overloaded, "the worker process is busy: try again later");
+    return fail(error_from_errno(error, "send to the worker process"));
   }
 
   Status start_worker() {

@@ -10,6 +10,5 @@ namespace asterism::worker_link {
 /// into the first KiB of a long write.
 Result<Ends> make_log_socket();
 std::unique_ptr<ServerProgram> make_server_program(RealCore& core, std::unique_ptr<Program> program, Descriptor log);
-Result<std::unique_ptr<Listener>> listen_at_path(RealCore& core, const std::string& path);
 
 }  // namespace asterism::worker_link

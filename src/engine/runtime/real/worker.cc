@@ -12,6 +12,7 @@
 #include "engine/runtime/one_shot.h"
 #include "engine/runtime/real/process.h"
 #include "engine/runtime/real/programs.h"
+#include "engine/runtime/real/unix_socket.h"
 #include "engine/runtime/real/worker_isolation.h"
 #include "engine/runtime/real/worker_link.h"
 #include "engine/runtime/task_group.h"
@@ -110,7 +111,7 @@ class Supervision {
   Supervision(RealCore& core, std::set<int>& running) : core_(core), running_(running) {}
   ~Supervision() { kill(ProgramLimit::none); }
 
-  /// Takes the descriptors of a Handover.
+  /// Takes the descriptors of a program: control, input, output and errors.
   Task<void> run(std::vector<Descriptor> ends) {
     LoopDescriptor control(core_, std::move(ends[0]));
     const Result<Bytes> request = co_await next_message(control);
@@ -248,18 +249,10 @@ Task<void> serve_node(RealCore& core) {
   TaskGroup programs(core.executor());
   // Closes before the programs' sockets, so that a node which has seen their errors starts a new worker.
   LoopDescriptor node(core, Descriptor(STDIN_FILENO));
-  while (true) {
-    (void)co_await readable(node);
-    Handover message;
-    const ssize_t size = ::recvmsg(node.number(), &message.header, MSG_CMSG_CLOEXEC);
-    if (size < 0 && errno == EAGAIN) continue;
-    if (size <= 0) break;
-    Handover::Numbers numbers{-1, -1, -1, -1};
-    if (const cmsghdr* rights = CMSG_FIRSTHDR(&message.header))
-      std::memcpy(numbers.data(), CMSG_DATA(rights), rights->cmsg_len - CMSG_LEN(0));
-    std::vector<Descriptor> ends(numbers.begin(), numbers.end());
+  const auto receive_ends = [&](auto done) { receive_descriptors(node, std::move(done)); };
+  while (auto ends = co_await async<std::vector<Descriptor>>(receive_ends)) {
     // At the limit of open descriptors only some arrive; closing them fails the program.
-    if (numbers.back() >= 0) programs.spawn(supervise(core, running, std::move(ends)));
+    if (ends->size() == sent_descriptors_max) programs.spawn(supervise(core, running, std::move(*ends)));
   }
   core.stop();
 }

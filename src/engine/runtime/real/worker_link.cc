@@ -4,13 +4,6 @@
 
 namespace asterism::worker_link {
 
-Handover::Handover() {
-  header.msg_iov = &data;
-  header.msg_iovlen = 1;
-  header.msg_control = rights;
-  header.msg_controllen = sizeof rights;
-}
-
 Result<Ends> make_pipe() {
   int ends[2];
   if (::pipe2(ends, O_CLOEXEC) != 0) return fail(error_from_errno(errno, "pipe"));

@@ -1,15 +1,11 @@
 // The protocol between a node and its worker. Both run the same executable, so structures travel as their bytes.
 //
-// The worker's standard input is a socket, on which each Handover brings the descriptors of one program:
+// The worker's standard input is a socket, on which each message brings the descriptors of one program:
 // - control: a socket. The node sends ProgramOptions, and shuts it down to kill; the worker sends the program's end.
 // - input: the pipe that becomes the program's standard input.
 // - output, errors: sockets on which the worker forwards the program's pipes, a message for each piece.
 // Includes Boost.Asio, so no other folder may include it.
 #pragma once
-
-#include <sys/socket.h>
-
-#include <array>
 
 #include "engine/ports/programs.h"
 #include "engine/runtime/real/loop_descriptor.h"
@@ -19,18 +15,6 @@ namespace asterism::worker_link {
 /// Each piece of output is followed by this byte, so that the empty last piece differs from the worker's death.
 inline constexpr char piece_mark = '.';
 inline constexpr size_t piece_bytes_max = 64 << 10;
-
-/// A message of one byte that carries descriptors (unix(7), SCM_RIGHTS).
-struct Handover {
-  using Numbers = std::array<int, 4>;  // control, input, output, errors
-  Handover();
-  Handover(const Handover&) = delete;
-
-  char byte = 0;
-  iovec data{&byte, 1};
-  alignas(cmsghdr) char rights[CMSG_SPACE(sizeof(Numbers))]{};
-  msghdr header{};
-};
 
 /// Both are closed on exec.
 struct Ends {
