@@ -1,9 +1,13 @@
-// Reads and writes of a stream as tasks, which with_timeout() takes.
+// Connecting, reading and writing as tasks, which with_timeout() takes.
 #pragma once
 
 #include "engine/runtime/io.h"
 
 namespace asterism {
+
+inline Task<Result<std::unique_ptr<Stream>>> connect_stream(Network& network, Address address) {
+  co_return co_await connect(network, address);
+}
 
 inline Task<Result<Bytes>> read_some(Stream& stream, size_t most) { co_return co_await read(stream, most); }
 

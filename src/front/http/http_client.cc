@@ -52,10 +52,6 @@ bool stays_open(const HttpResponse& response) {
          response.header("Transfer-Encoding") != nullptr;
 }
 
-Task<Result<std::unique_ptr<Stream>>> connected(Network& network, const Address& to) {
-  co_return co_await connect(network, to);
-}
-
 }  // namespace
 
 Task<Result<HttpResponse>> http_call(Network& network, HttpCall call) {
@@ -85,7 +81,7 @@ HttpClientExchange::HttpClientExchange(std::unique_ptr<Stream> stream, const Htt
 
 Task<Result<std::unique_ptr<HttpClientExchange>>> HttpClientExchange::begin(Network& network, HttpCall call,
                                                                             HttpFraming body) {
-  CO_TRY(auto stream, co_await with_timeout(call.limit, connected(network, call.to)));
+  CO_TRY(auto stream, co_await with_timeout(call.limit, connect_stream(network, call.to)));
   Buffers head;
   head.push_back(encode_request_head(call.method, call.target, host_of(call), call.headers, {.framing = body}));
   CO_TRY_STATUS(co_await with_timeout(call.limit, write_all(*stream, std::move(head))));

@@ -5,6 +5,7 @@
 #include "engine/base/retry.h"
 #include "engine/runtime/io.h"
 #include "engine/runtime/timeout.h"
+#include "front/clients/stream_tasks.h"
 
 namespace asterism::ledgers {
 namespace {
@@ -12,10 +13,6 @@ namespace {
 constexpr size_t peer_read_bytes = 256 << 10, peer_write_bytes = 256 << 10;
 constexpr Duration connect_limit = 5s;
 constexpr Duration reconnect_pause_min = 500ms, reconnect_pause_max = 30s;
-
-Task<Result<std::unique_ptr<Stream>>> connect_stream(Network& network, asterism::Address address) {
-  co_return co_await asterism::connect(network, address);
-}
 
 }  // namespace
 

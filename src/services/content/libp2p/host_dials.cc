@@ -1,6 +1,7 @@
 // How the connections of a PeerHost come about.
 #include "engine/runtime/io.h"
 #include "engine/runtime/timeout.h"
+#include "front/clients/stream_tasks.h"
 #include "services/content/libp2p/host.h"
 
 namespace asterism::content {
@@ -10,10 +11,6 @@ namespace {
 constexpr Duration connect_limit = 5s, connect_one_of_several_limit = 2s, upgrade_limit = 10s;
 /// After an error, as when the process has no more descriptors.
 constexpr Duration pause_of_accepting = 100ms;
-
-Task<Result<std::unique_ptr<Stream>>> connect_socket(Network& network, Address address) {
-  co_return co_await connect(network, address);
-}
 
 std::unexpected<Error> host_has_stopped() { return fail(ErrorCode::closed, "this node stops"); }
 
@@ -103,7 +100,7 @@ Task<Result<std::shared_ptr<RemotePeer>>> PeerHost::dial_address(const DialTarge
   Network* network = address.is_name() ? ports_.names : &ports_.network;
   if (network == nullptr) co_return fail(ErrorCode::unsupported, "host names are not resolved here: use an IP address");
   const Duration limit = target.addresses.size() == 1 ? connect_limit : connect_one_of_several_limit;
-  CO_TRY(std::unique_ptr<Stream> stream, co_await with_timeout(limit, connect_socket(*network, address.address())));
+  CO_TRY(std::unique_ptr<Stream> stream, co_await with_timeout(limit, connect_stream(*network, address.address())));
   auto peer = co_await with_timeout(upgrade_limit, upgrade(std::move(stream), &target));
   ++(peer ? ports_.counters.connections_dialled : ports_.counters.handshakes_failed);
   if (peer) (*peer)->dialled_at = address;

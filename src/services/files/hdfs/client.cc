@@ -1,6 +1,7 @@
 #include "services/files/hdfs/client.h"
 
 #include "engine/runtime/io.h"
+#include "front/clients/stream_tasks.h"
 #include "services/files/hdfs/data_transfer.h"
 #include "services/files/hdfs/delimited.h"
 #include "services/files/hdfs/errors.h"
@@ -41,10 +42,6 @@ Error error_of(const proto::RpcResponseHeader& header) {
                              ? ErrorCode::already_exists
                              : ErrorCode::internal;
   return {code, fmt::format("{}: {}", name, header.message())};
-}
-
-Task<Result<std::unique_ptr<Stream>>> dial(Network& network, Address address) {
-  co_return co_await asterism::connect(network, address);
 }
 
 Address address_of(const proto::Datanode& datanode) {
@@ -121,7 +118,7 @@ Task<Status> send_packets(Stream& stream, Incoming& incoming, PacketWriter& writ
 
 Task<Result<std::unique_ptr<Client>>> Client::connect(Network& network, Address address, std::string name,
                                                       Instant deadline) {
-  CO_TRY(auto stream, co_await with_deadline(deadline, dial(network, std::move(address))));
+  CO_TRY(auto stream, co_await with_deadline(deadline, connect_stream(network, std::move(address))));
   co_return std::unique_ptr<Client>(new Client(network, "DFSClient_" + name, std::move(stream)));
 }
 
@@ -221,7 +218,7 @@ Task<Status> Client::complete(proto::CompleteRequest request, Instant deadline) 
 
 Task<Status> Client::write_block(const proto::LocatedBlock& block, const Buffer& content, const Syncs* syncs) {
   if (block.datanodes().empty()) co_return fail(ErrorCode::internal, "no datanode was assigned to the block");
-  CO_TRY(const auto stream, co_await dial(network_, address_of(block.datanodes(0))));
+  CO_TRY(const auto stream, co_await connect_stream(network_, address_of(block.datanodes(0))));
   proto::WriteBlock operation;
   set_header(*operation.mutable_header(), block, name_);
   operation.set_stage(proto::WriteBlock::SETUP_CREATE);
@@ -286,7 +283,7 @@ Task<Result<uint64_t>> Client::read_blocks(std::string path, Instant deadline, B
 }
 
 Task<Status> Client::read_block(const proto::LocatedBlock& block, const proto::Datanode& from, Bytes* into) {
-  CO_TRY(const auto stream, co_await dial(network_, address_of(from)));
+  CO_TRY(const auto stream, co_await connect_stream(network_, address_of(from)));
   proto::ReadBlock operation;
   set_header(*operation.mutable_header(), block, name_);
   operation.set_offset(0);

@@ -4,6 +4,7 @@
 
 #include "engine/runtime/io.h"
 #include "engine/runtime/timeout.h"
+#include "front/clients/stream_tasks.h"
 #include "front/command/ask_nodes.h"
 #include "front/http/json_members.h"
 
@@ -66,10 +67,6 @@ Task<Result<HttpResponse>> converse(Stream& stream, Buffers request) {
   co_return decoder.take();
 }
 
-Task<Result<std::unique_ptr<Stream>>> connected(Network& network, Address to) {
-  co_return co_await connect(network, to);
-}
-
 }  // namespace
 
 std::string path_by_id(uint64_t id, std::string_view name) {
@@ -90,7 +87,7 @@ Task<Result<NodeFiles::Connection>> NodeFiles::connect() {
   }
   const FilesAccess::Node& node = access_.nodes()[node_];
   Connection connection{.stream = nullptr, .node = node_, .headers = headers_for(node.config)};
-  CO_TRY(connection.stream, co_await with_timeout(answer_limit, connected(access_.network(), node.address)));
+  CO_TRY(connection.stream, co_await with_timeout(answer_limit, connect_stream(access_.network(), node.address)));
   co_return connection;
 }
 

@@ -1,20 +1,17 @@
 #include "services/queues/amqp/client.h"
 
 #include "engine/runtime/timeout.h"
+#include "front/clients/stream_tasks.h"
 #include "services/queues/limits.h"
 
 namespace asterism::queues::amqp {
-
-static Task<Result<std::unique_ptr<Stream>>> connect_to(Network& network, Address address) {
-  co_return co_await connect(network, address);
-}
 
 Task<Result<std::unique_ptr<Client>>> Client::open(Network& network, Address address, Duration limit) {
   return open(network, std::move(address), limit, {});
 }
 
 Task<Result<std::unique_ptr<Client>>> Client::open(Network& network, Address address, Duration limit, Options options) {
-  CO_TRY(auto stream, co_await with_timeout(limit, connect_to(network, std::move(address))));
+  CO_TRY(auto stream, co_await with_timeout(limit, connect_stream(network, std::move(address))));
   auto client = std::make_unique<Client>(std::move(stream), limit);
   CO_TRY_STATUS(co_await with_timeout(limit, client->shake_hands(options)));
   co_return client;

@@ -1,16 +1,13 @@
 #include "services/tables/protocol/client.h"
 
 #include "engine/runtime/timeout.h"
+#include "front/clients/stream_tasks.h"
 
 namespace asterism::cql {
 
 namespace {
 
 constexpr size_t client_read_bytes = 64 << 10;
-
-Task<Result<std::unique_ptr<Stream>>> dial(Network& network, Address address) {
-  co_return co_await connect(network, address);
-}
 
 Task<Result<CqlReply>> receive(OneShot<CqlReply>& answer) { co_return co_await answer.receive(); }
 
@@ -59,7 +56,7 @@ CqlClient::~CqlClient() { tasks_.cancel(); }
 
 Task<Result<std::unique_ptr<CqlClient>>> CqlClient::connect(Executor& executor, Network& network, Address address,
                                                             Instant deadline, CqlClientOptions options) {
-  CO_TRY(auto stream, co_await with_deadline(deadline, dial(network, std::move(address))));
+  CO_TRY(auto stream, co_await with_deadline(deadline, connect_stream(network, std::move(address))));
   std::unique_ptr<CqlClient> client(new CqlClient(executor, std::move(stream), options));
   client->tasks_.spawn(client->read_loop());
   CO_TRY_STATUS(co_await client->start_up(deadline));
