@@ -1,5 +1,6 @@
 #include "front/http/http_client.h"
 
+#include "engine/base/ascii.h"
 #include "engine/runtime/io.h"
 #include "engine/runtime/timeout.h"
 #include "front/clients/stream_tasks.h"
@@ -29,7 +30,7 @@ Task<Result<HttpResponse>> exchange(Network& network, HttpCall& call, std::uniqu
   HttpResponseDecoder decoder({.body_bytes_max = call.response_bytes_max}, call.method == HttpMethod::head);
   Bytes in;
   while (!decoder.done()) {
-    Result<Bytes> bytes = co_await read(*stream, response_read_size);
+    Result<Bytes> bytes = co_await read(*stream, keep_alive ? http_body_read_bytes : response_read_size);
     // Callers take `unavailable` to mean that the request was not sent, and send it elsewhere.
     if (!bytes && bytes.error().code == ErrorCode::unavailable)
       co_return fail(ErrorCode::closed, "{}", bytes.error().message);
@@ -46,7 +47,8 @@ Task<Result<HttpResponse>> exchange(Network& network, HttpCall& call, std::uniqu
 
 /// A server of HTTP/1.1 need not say that it keeps the connection (RFC 9112 section 9.3).
 bool stays_open(const HttpResponse& response) {
-  if (const std::string* connection = response.header("Connection")) return *connection == "keep-alive";
+  const std::string* connection = response.header("Connection");
+  if (connection != nullptr && folded(*connection).contains("close")) return false;
   // Any other body ends with its connection.
   return response.status == 204 || response.header("Content-Length") != nullptr ||
          response.header("Transfer-Encoding") != nullptr;
@@ -59,6 +61,13 @@ Task<Result<HttpResponse>> http_call(Network& network, HttpCall call) {
   co_return co_await with_timeout(call.limit, exchange(network, call, stream, false));
 }
 
+Task<Result<HttpResponse>> http_call(Network& network, HttpCall call, std::unique_ptr<Stream>& kept) {
+  std::unique_ptr<Stream> stream = std::move(kept);
+  auto response = co_await with_timeout(call.limit, exchange(network, call, stream, true));
+  if (response && stays_open(*response)) kept = std::move(stream);
+  co_return response;
+}
+
 Task<Result<HttpResponse>> HttpConnections::call(HttpCall call) {
   std::erase_if(idle_, [&](const Idle& each) { return clock_.now() - each.since > idle_limit; });
   std::unique_ptr<Stream> stream;
@@ -66,10 +75,10 @@ Task<Result<HttpResponse>> HttpConnections::call(HttpCall call) {
     stream = std::move(idle_.back().stream);
     idle_.pop_back();
   }
-  auto response = co_await with_timeout(call.limit, exchange(network_, call, stream, true));
+  auto response = co_await http_call(network_, std::move(call), stream);
   // What has broken this connection has likely broken the others.
   if (!response) idle_.clear();
-  if (response && stays_open(*response)) idle_.push_back({std::move(stream), clock_.now()});
+  if (stream) idle_.push_back({std::move(stream), clock_.now()});
   co_return response;
 }
 

@@ -23,6 +23,9 @@ struct HttpCall {
 /// Any status is a success here. Errors: timeout, unavailable (no server listens), closed (the answer was cut off),
 /// corrupt (it is no HTTP), too_large. The network must outlive the task.
 Task<Result<HttpResponse>> http_call(Network& network, HttpCall call);
+/// The same on a connection that is kept. Connects if `kept` is null, and leaves it null unless it can take a next
+/// call.
+Task<Result<HttpResponse>> http_call(Network& network, HttpCall call, std::unique_ptr<Stream>& kept);
 
 /// Calls that share connections, for many large requests: TLS and TCP begin once. Several may be in flight, each on a
 /// connection of its own.

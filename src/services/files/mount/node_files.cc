@@ -2,10 +2,10 @@
 
 #include <boost/json.hpp>
 
-#include "engine/runtime/io.h"
 #include "engine/runtime/timeout.h"
 #include "front/clients/stream_tasks.h"
 #include "front/command/ask_nodes.h"
+#include "front/http/http_client.h"
 #include "front/http/json_members.h"
 
 namespace asterism {
@@ -17,7 +17,7 @@ namespace {
 /// For one node. Another one is asked after it: a change that both hear of takes effect once.
 constexpr Duration answer_limit = 5s, answer_limit_with_bytes = 30s;
 constexpr Duration pause = 50ms;
-constexpr size_t read_bytes = 256 << 10, answer_bytes_max = 64 << 20;
+constexpr size_t answer_bytes_max = 64 << 20;
 
 Result<Bytes> bytes_of(HttpResponse response) {
   TRY_STATUS(check_answer(response.status, response.body));
@@ -54,19 +54,6 @@ Names::Entry entry_of(const json::object& status) {
 
 std::unexpected<Error> strange() { return fail(ErrorCode::corrupt, "the node answered something else"); }
 
-Task<Result<HttpResponse>> converse(Stream& stream, Buffers request) {
-  CO_TRY_STATUS(co_await write(stream, std::move(request)));
-  HttpResponseDecoder decoder({.body_bytes_max = answer_bytes_max});
-  Bytes in;
-  while (!decoder.done()) {
-    CO_TRY(const Bytes bytes, co_await read(stream, read_bytes));
-    if (bytes.empty()) co_return fail(ErrorCode::closed, "the node went away");
-    in += bytes;
-    CO_TRY_STATUS(decoder.feed(in));
-  }
-  co_return decoder.take();
-}
-
 }  // namespace
 
 std::string path_by_id(uint64_t id, std::string_view name) {
@@ -92,13 +79,14 @@ Task<Result<NodeFiles::Connection>> NodeFiles::connect() {
 }
 
 Task<Result<HttpResponse>> NodeFiles::exchange(Connection& connection, const Call& call, std::string target) {
-  Bytes head = fmt::format("{} {} HTTP/1.1\r\nHost: {}\r\nContent-Length: {}\r\n", to_string(call.method), target,
-                           access_.nodes()[connection.node].address.to_string(), call.body.size());
-  for (const auto& [name, value] : connection.headers) head += fmt::format("{}: {}\r\n", name, value);
-  Buffers request = pieces_of(head + "\r\n");
-  if (!call.body.empty()) request.push_back(call.body);
-  co_return co_await with_timeout(call.body.empty() ? answer_limit : answer_limit_with_bytes,
-                                  converse(*connection.stream, std::move(request)));
+  HttpCall request{.to = access_.nodes()[connection.node].address,
+                   .method = call.method,
+                   .target = std::move(target),
+                   .headers = connection.headers,
+                   .body = call.body,
+                   .limit = call.body.empty() ? answer_limit : answer_limit_with_bytes,
+                   .response_bytes_max = answer_bytes_max};
+  return http_call(access_.network(), std::move(request), connection.stream);
 }
 
 Task<Result<Bytes>> NodeFiles::call(Call call) {
@@ -116,7 +104,7 @@ Task<Result<Bytes>> NodeFiles::call(Call call) {
         auto bytes = bytes_of(std::move(*response));
         const size_t node = connection->node;
         connection->used = false;
-        idle_.push_back(std::move(*connection));
+        if (connection->stream) idle_.push_back(std::move(*connection));
         if (bytes || bytes.error().code != ErrorCode::unavailable) {
           node_ = node;
           answered_ = true;

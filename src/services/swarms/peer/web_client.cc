@@ -6,8 +6,7 @@
 #include "engine/base/ascii.h"
 #include "engine/base/base64.h"
 #include "engine/base/gzip.h"
-#include "engine/runtime/io.h"
-#include "engine/runtime/timeout.h"
+#include "front/http/http_client.h"
 
 namespace asterism::swarms {
 
@@ -48,47 +47,24 @@ Result<WebUrl> parse_web_url(std::string_view text) {
   return WebUrl{std::move(url), parsed->has_userinfo() ? parsed->user() + ":" + parsed->password() : ""};
 }
 
-/// Connects if `stream` is null. HttpConnections cannot serve here: all its calls go to one server, and a redirect may
-/// lead to another.
-Task<Result<HttpResponse>> WebClient::exchange(std::unique_ptr<Stream> stream, const Url& to, Bytes head,
-                                               size_t bytes_max) {
-  if (!stream) {
-    Network* network = to.tls ? ports_.tls : &ports_.network;
-    if (network == nullptr) co_return fail(ErrorCode::unsupported, "https needs a cluster with --torrent-hosts names");
-    CO_TRY(stream, co_await connect(*network, to.address));
-  }
-  CO_TRY_STATUS(co_await write(*stream, std::move(head)));
-  HttpResponseDecoder decoder({.body_bytes_max = bytes_max});
-  Bytes in;
-  while (!decoder.done()) {
-    CO_TRY(const Bytes more, co_await read(*stream, http_body_read_bytes));
-    if (more.empty()) {
-      CO_TRY_STATUS(decoder.end());
-      co_return decoder.take();
-    }
-    in += more;
-    CO_TRY_STATUS(decoder.feed(in));
-  }
-  HttpResponse response = decoder.take();
-  if (in.empty() && !has_header(response, "Connection", "close")) {
-    idle_ = std::move(stream);
-    idle_server_ = to;
-  }
-  co_return response;
-}
-
 Task<Result<HttpResponse>> WebClient::ask(const WebUrl& to, const WebRequest& request) {
-  HttpHeaders headers = request.headers;
-  headers.emplace_back("User-Agent", "Asterism");
-  if (!to.login.empty()) headers.emplace_back("Authorization", "Basic " + to_base64(to.login));
-  const Bytes head = encode_request_head(HttpMethod::get, to.url.target, to.url.host, headers, {}, true);
-  const Duration limit = web_request_limit + std::chrono::seconds(request.bytes_max / web_bytes_per_second_min);
-  if (idle_ && is_same_server(idle_server_, to.url)) {
-    auto response = co_await with_timeout(limit, exchange(std::move(idle_), to.url, head, request.bytes_max));
+  Network* network = to.url.tls ? ports_.tls : &ports_.network;
+  if (network == nullptr) co_return fail(ErrorCode::unsupported, "https needs a cluster with --torrent-hosts names");
+  HttpCall call{.to = to.url.address,
+                .host = to.url.host,
+                .target = to.url.target,
+                .headers = request.headers,
+                .limit = web_request_limit + std::chrono::seconds(request.bytes_max / web_bytes_per_second_min),
+                .response_bytes_max = request.bytes_max};
+  call.headers.emplace_back("User-Agent", "Asterism");
+  if (!to.login.empty()) call.headers.emplace_back("Authorization", "Basic " + to_base64(to.login));
+  if (!is_same_server(std::exchange(idle_server_, to.url), to.url)) idle_.reset();
+  if (idle_) {
+    auto response = co_await http_call(*network, call, idle_);
     // After other errors the server may just have closed the idle connection.
     if (response || response.error().code == ErrorCode::too_large) co_return response;
   }
-  co_return co_await with_timeout(limit, exchange(nullptr, to.url, head, request.bytes_max));
+  co_return co_await http_call(*network, std::move(call), idle_);
 }
 
 /// `place` ends as the URL that has answered.

@@ -37,7 +37,6 @@ class WebClient {
  private:
   Task<Result<HttpResponse>> follow(std::string& place, const WebRequest& request);
   Task<Result<HttpResponse>> ask(const WebUrl& to, const WebRequest& request);
-  Task<Result<HttpResponse>> exchange(std::unique_ptr<Stream> stream, const Url& to, Bytes head, size_t bytes_max);
 
   const PeerPorts& ports_;
   std::unique_ptr<Stream> idle_;
