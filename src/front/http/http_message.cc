@@ -2,6 +2,7 @@
 #include "engine/base/ascii.h"
 
 #include <algorithm>
+#include <boost/beast/http/status.hpp>
 #include <chrono>
 
 #include "engine/base/calendar.h"
@@ -88,45 +89,10 @@ bool is_same_origin(const HttpRequest& request) {
 }
 
 std::string_view http_reason(int status) {
-  static constexpr std::pair<int, std::string_view> reasons[] = {
-      {101, "Switching Protocols"},
-      {200, "OK"},
-      {201, "Created"},
-      {202, "Accepted"},
-      {204, "No Content"},
-      {206, "Partial Content"},
-      {301, "Moved Permanently"},
-      {302, "Found"},
-      {303, "See Other"},
-      {304, "Not Modified"},
-      {307, "Temporary Redirect"},
-      {308, "Permanent Redirect"},
-      {400, "Bad Request"},
-      {401, "Unauthorized"},
-      {403, "Forbidden"},
-      {404, "Not Found"},
-      {405, "Method Not Allowed"},
-      {406, "Not Acceptable"},
-      {408, "Request Timeout"},
-      {409, "Conflict"},
-      {410, "Gone"},
-      {412, "Precondition Failed"},
-      {413, "Content Too Large"},
-      {415, "Unsupported Media Type"},
-      {416, "Range Not Satisfiable"},
-      {426, "Upgrade Required"},
-      {429, "Too Many Requests"},
-      {431, "Request Header Fields Too Large"},
-      {451, "Unavailable For Legal Reasons"},
-      {500, "Internal Server Error"},
-      {501, "Not Implemented"},
-      {502, "Bad Gateway"},
-      {503, "Service Unavailable"},
-      {504, "Gateway Timeout"},
-  };
-  for (const auto& [code, reason] : reasons)
-    if (code == status) return reason;
-  return "";
+  namespace http = boost::beast::http;
+  if (status == 413) return "Content Too Large";  // RFC 9110 has renamed it
+  const http::status known = http::int_to_status(static_cast<unsigned>(status));
+  return known == http::status::unknown ? std::string_view() : std::string_view(http::obsolete_reason(known));
 }
 
 namespace {
