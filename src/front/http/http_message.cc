@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <boost/beast/http/status.hpp>
+#include <charconv>
 #include <chrono>
 
 #include "engine/base/calendar.h"
@@ -86,6 +87,35 @@ bool is_same_origin(const HttpRequest& request) {
   if (!address && name != "localhost" && std::ranges::none_of(own_host_names(), is_name)) return false;
   const std::string* origin = request.header("Origin");
   return !origin || *origin == "http://" + *host || *origin == "https://" + *host;
+}
+
+static std::optional<uint64_t> parse_byte_position(std::string_view text) {
+  if (text.empty() || !std::ranges::all_of(text, is_digit)) return std::nullopt;
+  uint64_t position = UINT64_MAX;
+  std::from_chars(text.data(), text.data() + text.size(), position);
+  return position;
+}
+
+std::optional<HttpRange> HttpRange::parse_item(std::string_view text) {
+  const size_t dash = text.find('-');
+  if (dash == text.npos) return std::nullopt;
+  const HttpRange range{.first = parse_byte_position(text.substr(0, dash)),
+                        .last = parse_byte_position(text.substr(dash + 1))};
+  if (dash == 0 && range.last) return range;
+  const bool is_open = dash + 1 == text.size();
+  if (!range.first || (!is_open && range.last < range.first)) return std::nullopt;
+  return range;
+}
+
+std::optional<HttpRange> HttpRange::parse(std::string_view header) {
+  constexpr std::string_view unit = "bytes=";
+  return header.starts_with(unit) ? parse_item(header.substr(unit.size())) : std::nullopt;
+}
+
+std::pair<uint64_t, uint64_t> HttpRange::within(uint64_t bytes) const {
+  if (!first) return {bytes - std::min(*last, bytes), std::min(*last, bytes)};
+  if (*first >= bytes) return {bytes, 0};
+  return {*first, std::min(last.value_or(bytes), bytes - 1) - *first + 1};
 }
 
 std::string_view http_reason(int status) {

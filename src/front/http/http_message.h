@@ -60,6 +60,18 @@ bool is_same_origin(const HttpRequest& request);
 /// "Not Found"; "" for codes without a name.
 std::string_view http_reason(int status);
 
+/// One range of the header Range (RFC 9110 14.1.2).
+struct HttpRange {
+  std::optional<uint64_t> first{}, last{};  // without `first`, `last` is the number of bytes at the end
+
+  /// Of "first-last", "first-" or "-count". None if it is malformed. A number beyond 64 bits counts as the largest one.
+  static std::optional<HttpRange> parse_item(std::string_view text);
+  /// Of a header with one range. None for all else, which a server may ignore.
+  static std::optional<HttpRange> parse(std::string_view header);
+  /// Its offset and size in a content of so many bytes. The size is 0 if they do not overlap.
+  std::pair<uint64_t, uint64_t> within(uint64_t bytes) const;
+};
+
 struct HttpLimits {
   size_t head_bytes_max = 16 << 10;  // of the head, and of each chunk's header and the trailer
   size_t body_bytes_max = 1 << 20;

@@ -1,7 +1,5 @@
 #include "services/content/web/conditions.h"
 
-#include <charconv>
-
 #include "engine/base/ascii.h"
 #include "services/content/web/text.h"
 
@@ -11,27 +9,6 @@ namespace {
 
 bool is_weak(std::string_view etag) { return etag.starts_with("W/"); }
 std::string_view opaque_tag(std::string_view etag) { return etag.substr(is_weak(etag) ? 2 : 0); }
-
-/// A number beyond 64 bits counts as the largest one.
-std::optional<uint64_t> parse_position(std::string_view text) {
-  if (text.empty() || !std::ranges::all_of(text, is_digit)) return std::nullopt;
-  uint64_t position = UINT64_MAX;
-  std::from_chars(text.data(), text.data() + text.size(), position);
-  return position;
-}
-
-/// "first-last", "first-" or "-count", cut to the content, so that it may be empty. None if it is malformed.
-std::optional<ByteRange> parse_byte_range(std::string_view text, uint64_t size) {
-  const size_t dash = text.find('-');
-  if (dash == text.npos) return std::nullopt;
-  const std::optional<uint64_t> first = parse_position(text.substr(0, dash));
-  const std::optional<uint64_t> last = parse_position(text.substr(dash + 1));
-  if (dash == 0 && last) return ByteRange{.offset = size - std::min(*last, size), .size = std::min(*last, size)};
-  const bool is_open = dash + 1 == text.size();
-  if (!first || (!is_open && (!last || *last < *first))) return std::nullopt;
-  if (*first >= size) return ByteRange{.offset = size, .size = 0};
-  return ByteRange{.offset = *first, .size = std::min(last.value_or(size), size - 1) - *first + 1};
-}
 
 }  // namespace
 
@@ -55,9 +32,11 @@ Selection select_range(const HttpRequest& request, std::string_view etag, uint64
   if (version != nullptr && (*version != etag || is_weak(etag))) return whole;
   Selection selection = whole;
   for (const std::string_view item : list_items(std::string_view(*header).substr(unit.size()), ",")) {
-    const std::optional<ByteRange> range = parse_byte_range(item, size);
+    const std::optional<HttpRange> range = HttpRange::parse_item(item);
     if (!range) return whole;
-    if (selection.status != 206) selection = {.status = range->size > 0 ? 206 : 416, .range = *range};
+    const auto [offset, bytes] = range->within(size);
+    if (selection.status != 206)
+      selection = {.status = bytes > 0 ? 206 : 416, .range = {.offset = offset, .size = bytes}};
   }
   return selection;
 }

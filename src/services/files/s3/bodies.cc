@@ -239,7 +239,7 @@ ByteSource OpenObject::source_of(Files::Range range) const {
 Task<Checked<OpenObject>> open_object(Call& call, FileUser user, const Bucket& bucket, std::string_view key,
                                       Opening opening) {
   if (!bucket.check_key(key)) co_return no_such_key();
-  const std::optional<ByteRange>& range = opening.range;
+  const std::optional<HttpRange>& range = opening.range;
   ObjectQuestion query;
   if (opening.version) query.mutable_get()->set_version(*opening.version);
   query.mutable_get()->set_with_content(opening.with_content);
@@ -286,7 +286,7 @@ static Task<Done> authorize_copied_tags(Call& call, const Bucket& bucket, const 
   co_return authorize_also(call, {.action = "PutObjectTagging", .key = call.key(), .described_by = &copied}, false);
 }
 
-Task<Checked<CopySource>> open_copy_source(Call& call, std::optional<ByteRange> range) {
+Task<Checked<CopySource>> open_copy_source(Call& call, std::optional<HttpRange> range) {
   CO_TRY(const CopiedObject named, CopiedObject::parse(call.request.header("x-amz-copy-source")));
   const std::string& key = named.key;
   const Opening opening{.version = named.version, .with_content = true, .range = range};

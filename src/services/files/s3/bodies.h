@@ -53,7 +53,7 @@ struct OpenObject {
 struct Opening {
   VersionId version{};
   bool with_content = false;
-  std::optional<ByteRange> range{};  // what the reader is to know; none: all
+  std::optional<HttpRange> range{};  // what the reader is to know; none: all
 };
 /// With the user's rights, whatever the policy says: see open_to_read() in access.h.
 Task<Checked<OpenObject>> open_object(Call& call, FileUser user, const Bucket& bucket, std::string_view key,
@@ -69,6 +69,6 @@ struct CopySource {
   bool names_version = false;
 };
 /// The object that x-amz-copy-source names, if it meets the request's conditions.
-Task<Checked<CopySource>> open_copy_source(Call& call, std::optional<ByteRange> range);
+Task<Checked<CopySource>> open_copy_source(Call& call, std::optional<HttpRange> range);
 
 }  // namespace asterism::s3

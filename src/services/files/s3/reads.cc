@@ -32,15 +32,14 @@ Checked<Selection> select_part(const Request& request, const OpenObject& object,
   return selection;
 }
 
-Checked<Selection> select_range(Call& call, const std::optional<ByteRange>& range, uint64_t bytes) {
+Checked<Selection> select_range(Call& call, const std::optional<HttpRange>& range, uint64_t bytes) {
   if (!range) return Selection{.range = {.bytes = bytes}};
-  const uint64_t begin = range->first ? *range->first : bytes - std::min(bytes, *range->last);
-  if (begin >= bytes) {
+  const auto [offset, size] = range->within(bytes);
+  if (size == 0) {
     call.common_headers.emplace_back("Content-Range", fmt::format("bytes */{}", bytes));
     return fault(416, "InvalidRange", "The requested range is not satisfiable");
   }
-  const uint64_t last = range->first ? std::min(range->last.value_or(UINT64_MAX), bytes - 1) : bytes - 1;
-  return Selection{.range = {.offset = begin, .bytes = last - begin + 1}, .is_partial = true};
+  return Selection{.range = {.offset = offset, .bytes = size}, .is_partial = true};
 }
 
 /// The stored headers, or what the request wants in their place.
@@ -128,7 +127,7 @@ void add_object_parts(const Request& request, const Digests& digests, XmlWriter&
 Task<Response> get_object(Call& call) {
   const Request& request = call.request;
   const bool is_head = request.http().method == HttpMethod::head;
-  std::optional<ByteRange> range = ByteRange::parse(request.header("range"));
+  std::optional<HttpRange> range = HttpRange::parse(request.header("range"));
   if (range && request.has("partNumber"))
     co_return invalid_request("Cannot specify both Range header and partNumber query parameter");
   if (request.find_header(encryption_header) != nullptr)

@@ -201,18 +201,6 @@ std::optional<WallTime> parse_basic_time(std::string_view text) {
                                     text.substr(11, 2), text.substr(13)));
 }
 
-std::optional<ByteRange> ByteRange::parse(std::string_view header) {
-  constexpr std::string_view unit = "bytes=";
-  const size_t dash = header.find('-');
-  if (!header.starts_with(unit) || dash == header.npos) return std::nullopt;
-  const std::string_view first = header.substr(unit.size(), dash - unit.size()), last = header.substr(dash + 1);
-  const ByteRange range{.first = parse_as<uint64_t>(first), .last = parse_as<uint64_t>(last)};
-  if ((!range.first && !first.empty()) || (!range.last && !last.empty())) return std::nullopt;
-  if (!range.first && !range.last) return std::nullopt;
-  if (range.first && range.last && *range.last < *range.first) return std::nullopt;
-  return range;
-}
-
 Freshness test_conditions(const Request& request, std::string_view prefix, std::string_view etag, WallTime modified) {
   const auto header = [&](std::string_view name) {
     return prefix.empty() ? request.header(name) : request.header(std::string(prefix).append(name));

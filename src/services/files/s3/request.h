@@ -77,14 +77,6 @@ std::optional<WallTime> parse_http_time(std::string_view text);
 /// "20261229T120000Z".
 std::optional<WallTime> parse_basic_time(std::string_view text);
 
-/// One range of the header Range.
-struct ByteRange {
-  std::optional<uint64_t> first{}, last{};  // without `first`, `last` is the number of bytes at the end
-
-  /// None for all else, which a server ignores.
-  static std::optional<ByteRange> parse(std::string_view header);
-};
-
 enum class Freshness : uint8_t { wanted, not_modified, failed };
 /// The conditions of a read, RFC 9110 13.2.2. `prefix` stands before the names of their headers.
 Freshness test_conditions(const Request& request, std::string_view prefix, std::string_view etag, WallTime modified);

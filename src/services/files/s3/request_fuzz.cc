@@ -38,7 +38,7 @@ void decode_head(const Bytes& text) {
     (void)request_fact(request, {.action = "PutObject", .described_by = &request.headers()}, "s3:" + text);
   }
   (void)check_key(text);
-  (void)ByteRange::parse("bytes=" + text);
+  (void)HttpRange::parse("bytes=" + text);
   (void)parse_basic_time(text);
 }
 

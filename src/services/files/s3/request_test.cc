@@ -63,7 +63,7 @@ TEST(S3Requests, NamesFollowTheRulesOfS3AndOfDirectories) {
 
 TEST(S3Requests, OnlyOneWellFormedRangeCounts) {
   const auto range = [](std::string_view header) {
-    const ByteRange parsed = ByteRange::parse(header).value();
+    const HttpRange parsed = HttpRange::parse(header).value();
     return std::pair(parsed.first, parsed.last);
   };
   using Ends = std::pair<std::optional<uint64_t>, std::optional<uint64_t>>;
@@ -71,7 +71,7 @@ TEST(S3Requests, OnlyOneWellFormedRangeCounts) {
   EXPECT_EQ(range("bytes=5-"), Ends(5, std::nullopt));
   EXPECT_EQ(range("bytes=-5"), Ends(std::nullopt, 5));
   for (const char* header : {"", "bytes=-", "bytes=5-4", "bytes=0-1,3-4", "items=0-1", "bytes=--1", "bytes=a-"})
-    EXPECT_FALSE(ByteRange::parse(header)) << header;
+    EXPECT_FALSE(HttpRange::parse(header)) << header;
 }
 
 TEST(S3Requests, ConditionsOnTheETagOutrankThoseOnTheTime) {

@@ -97,7 +97,7 @@ Task<Response> begin_upload(Call& call) {
 
 Task<Checked<Received>> copy_part(Call& call, ByteSink sink, std::optional<ChecksumKind> kind) {
   const std::string_view header = call.request.header("x-amz-copy-source-range");
-  const std::optional<ByteRange> range = ByteRange::parse(header);
+  const std::optional<HttpRange> range = HttpRange::parse(header);
   if (!header.empty() && (!range || !range->first || !range->last))
     co_return invalid_argument("The x-amz-copy-source-range value must be of the form bytes=first-last.");
   CO_TRY(const CopySource opened, co_await open_copy_source(call, range));

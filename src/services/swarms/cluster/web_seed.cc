@@ -9,22 +9,6 @@ namespace {
 constexpr Duration web_piece_limit = 60s;
 constexpr uint64_t web_write_bytes = 256 << 10;
 
-struct ByteRange {
-  uint64_t begin = 0, end = 0;
-};
-
-/// Nothing for a header that is no single range, which RFC 9110 lets a server ignore. Empty if it is not in the file.
-std::optional<ByteRange> parse_byte_range(const std::string* header, uint64_t size) {
-  constexpr std::string_view unit = "bytes=";
-  if (header == nullptr || !header->starts_with(unit) || !header->contains('-')) return std::nullopt;
-  const std::string_view text = std::string_view(*header).substr(unit.size());
-  const auto first = parse_as<uint64_t>(text.substr(0, text.find('-')));
-  const auto last = parse_as<uint64_t>(text.substr(text.find('-') + 1));
-  if (text.starts_with('-') && last) return ByteRange{size - std::min(size, *last), size};
-  if (!first || (last ? *last < *first : text.find('-') + 1 < text.size())) return std::nullopt;
-  return ByteRange{std::min(*first, size), last && *last < size ? *last + 1 : size};
-}
-
 /// Null unless the session seeds it. It may be removed or replaced whenever a task waits.
 Torrent* find_seed(const Session& session, const Bytes& id) {
   Torrent* torrent = session.find(id);
@@ -40,12 +24,13 @@ Task<Result<std::shared_ptr<const LoadedPiece>>> load_served_piece(const Session
   co_return fail(loaded->bytes.error());
 }
 
-/// `range` is of the torrent's pieces.
-Task<Status> send_range(const Session& session, const Metainfo& metainfo, ByteRange range, HttpExchange& exchange) {
+/// `begin` and `end` are offsets in the torrent's pieces.
+Task<Status> send_range(const Session& session, const Metainfo& metainfo, uint64_t begin, uint64_t end,
+                        HttpExchange& exchange) {
   const Bytes id = metainfo.link.id();
-  for (uint64_t at = range.begin; at < range.end;) {
+  for (uint64_t at = begin; at < end;) {
     const auto piece = static_cast<uint32_t>(at / metainfo.piece_bytes);
-    const uint64_t piece_end = std::min(range.end, (uint64_t{piece} + 1) * metainfo.piece_bytes);
+    const uint64_t piece_end = std::min(end, (uint64_t{piece} + 1) * metainfo.piece_bytes);
     CO_TRY(auto loaded, co_await with_timeout(web_piece_limit, load_served_piece(session, id, piece)));
     Bytes part = loaded->bytes->substr(at % metainfo.piece_bytes, std::min(web_write_bytes, piece_end - at));
     // A slow client must not hold the piece.
@@ -78,18 +63,19 @@ Task<Status> serve_web_seed(Session& session, HttpExchange& exchange) {
 
   HttpResponse head;
   head.headers = {{"Content-Type", "application/octet-stream"}, {"Accept-Ranges", "bytes"}};
-  const std::optional<ByteRange> asked = parse_byte_range(request.header("Range"), file->bytes);
-  const ByteRange range = asked.value_or(ByteRange{0, file->bytes});
-  if (asked && range.begin == range.end) {
+  const std::string* header = request.header("Range");
+  const std::optional<HttpRange> asked = header != nullptr ? HttpRange::parse(*header) : std::nullopt;
+  const auto [offset, size] = asked.value_or(HttpRange{.first = 0}).within(file->bytes);
+  if (asked && size == 0) {
     head.status = 416;
     head.headers.emplace_back("Content-Range", fmt::format("bytes */{}", file->bytes));
   } else if (asked) {
     head.status = 206;
-    head.headers.emplace_back("Content-Range", fmt::format("bytes {}-{}/{}", range.begin, range.end - 1, file->bytes));
+    head.headers.emplace_back("Content-Range", fmt::format("bytes {}-{}/{}", offset, offset + size - 1, file->bytes));
   }
-  CO_TRY_STATUS(co_await exchange.begin(std::move(head), range.end - range.begin));
+  CO_TRY_STATUS(co_await exchange.begin(std::move(head), size));
   if (request.method == HttpMethod::head) co_return Status();
-  co_return co_await send_range(session, *metainfo, {file->offset + range.begin, file->offset + range.end}, exchange);
+  co_return co_await send_range(session, *metainfo, file->offset + offset, file->offset + offset + size, exchange);
 }
 
 }  // namespace asterism::swarms
