@@ -44,22 +44,6 @@ Result<std::unique_ptr<Stream>> metered(Result<std::unique_ptr<Stream>> stream, 
   return std::make_unique<MeteredStream>(std::move(*stream), traffic);
 }
 
-class MeteredListener final : public Listener {
- public:
-  MeteredListener(std::unique_ptr<Listener> within, Traffic& traffic) : within_(std::move(within)), traffic_(traffic) {}
-
-  void accept(Callback<std::unique_ptr<Stream>> done) override {
-    within_->accept([&traffic = traffic_, done = std::move(done)](Result<std::unique_ptr<Stream>> stream) mutable {
-      done(metered(std::move(stream), traffic));
-    });
-  }
-  Address local_address() const override { return within_->local_address(); }
-
- private:
-  const std::unique_ptr<Listener> within_;
-  Traffic& traffic_;
-};
-
 class MeteredSocket final : public DatagramSocket {
  public:
   MeteredSocket(std::unique_ptr<DatagramSocket> within, Traffic& traffic)
@@ -92,7 +76,9 @@ class MeteredSocket final : public DatagramSocket {
 
 Result<std::unique_ptr<Listener>> MeteredNetwork::listen(const Address& address) {
   TRY(auto listener, within_.listen(address));
-  return std::make_unique<MeteredListener>(std::move(listener), traffic_);
+  return wrap_listener(std::move(listener), [&traffic = traffic_](std::unique_ptr<Stream> stream) {
+    return std::make_unique<MeteredStream>(std::move(stream), traffic);
+  });
 }
 
 void MeteredNetwork::connect(const Address& address, Callback<std::unique_ptr<Stream>> done) {

@@ -82,25 +82,6 @@ class FaultyNetwork::GuardedStream final : public Stream {
   Timer sending_, completing_;
 };
 
-class FaultyNetwork::GuardedListener final : public Listener {
- public:
-  GuardedListener(std::unique_ptr<Listener> within, FaultyNetwork& network)
-      : within_(std::move(within)), network_(network) {}
-
-  void accept(Callback<std::unique_ptr<Stream>> done) override {
-    within_->accept([this, done = std::move(done)](Result<std::unique_ptr<Stream>> stream) mutable {
-      // A peer accepted meanwhile finds the connection closed; the next one may find the network healed.
-      if (stream && network_.isolated()) return accept(std::move(done));
-      done(network_.guard(std::move(stream)));
-    });
-  }
-  Address local_address() const override { return within_->local_address(); }
-
- private:
-  std::unique_ptr<Listener> within_;
-  FaultyNetwork& network_;
-};
-
 void FaultyNetwork::isolate(bool isolated) {
   isolated_ = isolated;
   close_cut_streams();
@@ -133,7 +114,8 @@ Result<std::unique_ptr<Stream>> FaultyNetwork::guard(Result<std::unique_ptr<Stre
 
 Result<std::unique_ptr<Listener>> FaultyNetwork::listen(const Address& address) {
   TRY(auto listener, within_.listen(address));
-  return std::make_unique<GuardedListener>(std::move(listener), *this);
+  // A peer that is accepted while this is cut off finds the connection closed; the next one may find it healed.
+  return wrap_listener(std::move(listener), [this](auto stream) { return guard(std::move(stream)).value_or(nullptr); });
 }
 
 void FaultyNetwork::connect(const Address& address, Callback<std::unique_ptr<Stream>> done) {

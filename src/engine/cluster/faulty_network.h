@@ -44,7 +44,6 @@ class FaultyNetwork final : public Network {
 
  private:
   class GuardedStream;
-  class GuardedListener;
 
   /// The stream, or an error while this is isolated.
   Result<std::unique_ptr<Stream>> guard(Result<std::unique_ptr<Stream>> stream);

@@ -32,4 +32,30 @@ void Stream::fill(Bytes bytes, size_t filled, Callback<Bytes> done) {
   });
 }
 
+namespace {
+
+struct WrappingListener final : Listener {
+  void accept(Callback<std::unique_ptr<Stream>> done) override {
+    within->accept([this, done = std::move(done)](Result<std::unique_ptr<Stream>> stream) mutable {
+      if (stream) *stream = wrap(std::move(*stream));
+      if (stream && *stream == nullptr) return accept(std::move(done));
+      done(std::move(stream));
+    });
+  }
+  Address local_address() const override { return within->local_address(); }
+
+  std::unique_ptr<Listener> within;
+  std::function<std::unique_ptr<Stream>(std::unique_ptr<Stream>)> wrap;
+};
+
+}  // namespace
+
+std::unique_ptr<Listener> wrap_listener(std::unique_ptr<Listener> within,
+                                        std::function<std::unique_ptr<Stream>(std::unique_ptr<Stream>)> wrap) {
+  auto listener = std::make_unique<WrappingListener>();
+  listener->within = std::move(within);
+  listener->wrap = std::move(wrap);
+  return listener;
+}
+
 }  // namespace asterism

@@ -3,6 +3,7 @@
 
 #include <compare>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -72,6 +73,10 @@ class Listener {
   /// With the real port where 0 was asked for.
   virtual Address local_address() const = 0;
 };
+
+/// A listener that passes each accepted stream through `wrap`. If that returns null, the next connection is awaited.
+std::unique_ptr<Listener> wrap_listener(std::unique_ptr<Listener> within,
+                                        std::function<std::unique_ptr<Stream>(std::unique_ptr<Stream>)> wrap);
 
 /// The network as one core of a node sees it.
 class Network {

@@ -173,35 +173,23 @@ class TappedStream final : public Stream {
   std::unique_ptr<Stream> inner_;
 };
 
-using StreamCallback = Callback<std::unique_ptr<Stream>>;
-
-StreamCallback tapping(Tap tap, uint16_t server_port, StreamCallback done) {
-  return [tap, server_port, done = std::move(done)](Result<std::unique_ptr<Stream>> stream) mutable {
-    if (stream) *stream = std::make_unique<TappedStream>(std::move(*stream), tap, server_port);
-    done(std::move(stream));
-  };
-}
-
-class TappedListener final : public Listener {
- public:
-  TappedListener(std::unique_ptr<Listener> inner, Tap tap) : inner_(std::move(inner)), tap_(tap) {}
-  void accept(StreamCallback done) override { inner_->accept(tapping(tap_, local_address().port, std::move(done))); }
-  Address local_address() const override { return inner_->local_address(); }
-
- private:
-  std::unique_ptr<Listener> inner_;
-  Tap tap_;
-};
-
 class TappedNetwork final : public Network {
  public:
   explicit TappedNetwork(Tap tap) : tap_(tap) {}
   Result<std::unique_ptr<Listener>> listen(const Address& address) override {
     TRY(std::unique_ptr<Listener> inner, tap_.machine.network().listen(address));
-    return std::make_unique<TappedListener>(std::move(inner), tap_);
+    const uint16_t port = inner->local_address().port;
+    return wrap_listener(std::move(inner), [tap = tap_, port](std::unique_ptr<Stream> stream) {
+      return std::make_unique<TappedStream>(std::move(stream), tap, port);
+    });
   }
-  void connect(const Address& address, StreamCallback done) override {
-    tap_.machine.network().connect(address, tapping(tap_, address.port, std::move(done)));
+  void connect(const Address& address, Callback<std::unique_ptr<Stream>> done) override {
+    auto tapped = [tap = tap_, port = address.port,
+                   done = std::move(done)](Result<std::unique_ptr<Stream>> stream) mutable {
+      if (stream) *stream = std::make_unique<TappedStream>(std::move(*stream), tap, port);
+      done(std::move(stream));
+    };
+    tap_.machine.network().connect(address, std::move(tapped));
   }
 
  private:

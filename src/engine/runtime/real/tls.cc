@@ -100,25 +100,6 @@ Status check_renewed(SSL_CTX* server, const std::string& path, Signer signer) {
   return {};
 }
 
-class TlsListener final : public Listener {
- public:
-  TlsListener(std::unique_ptr<Listener> inner, std::shared_ptr<const Contexts> contexts, Executor& executor)
-      : inner_(std::move(inner)), contexts_(std::move(contexts)), executor_(executor) {}
-
-  void accept(Callback<std::unique_ptr<Stream>> done) override {
-    inner_->accept([this, done = std::move(done)](Result<std::unique_ptr<Stream>> stream) mutable {
-      if (!stream) return done(std::move(stream));
-      done(std::make_unique<TlsStream>(std::move(*stream), SslPtr(SSL_new(contexts_->server.get())), executor_, true));
-    });
-  }
-  Address local_address() const override { return inner_->local_address(); }
-
- private:
-  std::unique_ptr<Listener> inner_;
-  std::shared_ptr<const Contexts> contexts_;
-  Executor& executor_;
-};
-
 class TlsNetwork final : public Network, public TlsUpgrade {
  public:
   TlsNetwork(Network& inner, Executor& executor, TlsOptions options, Contexts contexts)
@@ -132,7 +113,9 @@ class TlsNetwork final : public Network, public TlsUpgrade {
     if (options_.certificate.empty())
       return fail(ErrorCode::invalid_argument, "TLS: listening on {} needs a certificate", address.to_string());
     TRY(auto listener, inner_.listen(address));
-    return std::make_unique<TlsListener>(std::move(listener), contexts_, executor_);
+    return wrap_listener(std::move(listener), [contexts = contexts_, &executor = executor_](auto stream) {
+      return std::make_unique<TlsStream>(std::move(stream), SslPtr(SSL_new(contexts->server.get())), executor, true);
+    });
   }
 
   Status reload(Signer signer) {
