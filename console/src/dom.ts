@@ -91,6 +91,19 @@ export function time(ms: number): HTMLElement {
   return h("time", {}, isNaN(at.getTime()) ? String(ms) : at.toISOString());
 }
 
+export function panel(label: string, ...children: Child[]): HTMLElement {
+  return h("section", {class: "panel", "aria-label": label}, h("h2", {}, label), ...children);
+}
+
+/** A row of fields. The page stays when it is submitted. */
+export function form(submit: () => unknown, ...children: Child[]): HTMLElement {
+  const onsubmit = (event: Event) => {
+    event.preventDefault();
+    submit();
+  };
+  return h("form", {class: "create", onsubmit}, ...children);
+}
+
 /** With the class "stacked", a phone shows each row that rows() makes as a block, whose cells carry their labels. */
 export function table(name: string, columns: string[], body: HTMLElement): HTMLElement {
   return h("div", {class: "scroll"}, h("table", {class: name},

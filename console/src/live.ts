@@ -82,6 +82,11 @@ export async function post(path: string, body: unknown): Promise<any> {
   }
 }
 
+/** As post(), and a node that does not answer is an error like any other. */
+export function ask<Result = any>(path: string, body: unknown): Promise<Result & {error?: string}> {
+  return post(path, body).catch(() => ({error: "The node does not answer."}));
+}
+
 /** This node's response to a GET, or nothing where it does not answer. */
 export async function get(path: string): Promise<unknown> {
   try {
@@ -94,8 +99,7 @@ export async function get(path: string): Promise<unknown> {
 
 /** The results of calls of JSON-RPC. Errors: that of the first that failed. */
 export async function call(path: string, ...calls: [string, ...unknown[]][]): Promise<any[]> {
-  const answers = await post(path, calls.map(([method, ...params], id) => ({jsonrpc: "2.0", id, method, params})))
-                            .catch(() => ({error: "The node does not answer."}));
+  const answers = await ask(path, calls.map(([method, ...params], id) => ({jsonrpc: "2.0", id, method, params})));
   const failed = Array.isArray(answers) ? answers.find((answer) => answer.error) : answers;
   if (failed) throw new Error(failed.error.message ?? failed.error);
   return answers.map((answer: {result: unknown}) => answer.result);

@@ -1,6 +1,6 @@
 // The page of stories: their list, and the player of one with its lines.
 import {decoded, h, put, say} from "./dom";
-import {get, post} from "./live";
+import {ask, get} from "./live";
 import {Film, type Story} from "./stories_film";
 
 interface Knob { name: string; help: string; choices?: string[]; least?: number; most?: number }
@@ -95,8 +95,7 @@ export class StoriesPage {
     say(this.title, name ? `${name}, seed ${seed}` : "Story");
     say(this.note, name ? "Simulating…" : "Choose a story. Each runs real nodes in the simulator, apart from this cluster.");
     if (!name) return;
-    const story: Story & {error?: string} = await post(`/stories/${encodeURIComponent(name)}?${new URLSearchParams({seed, set})}`, {})
-      .catch(() => ({error: "The node does not answer."}));
+    const story: Story & {error?: string} = await ask(`/stories/${encodeURIComponent(name)}?${new URLSearchParams({seed, set})}`, {});
     if (place !== this.place) return;
     if (story.error?.startsWith("another story")) {
       window.setTimeout(() => place === this.place && void this.load(place), busyRetryMs);

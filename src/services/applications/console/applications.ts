@@ -1,7 +1,7 @@
 // Applications: where each runs, its tree of processes with their mailboxes, and its latest lines.
 import {clients} from "./clients";
-import {asked, confirmed, facts, h, rows, say, table, time} from "console/src/dom";
-import {get, Poll, post} from "console/src/live";
+import {asked, confirmed, facts, h, panel, replace, rows, say, table, time} from "console/src/dom";
+import {ask, get, Poll, post} from "console/src/live";
 
 const everyMs = 1000, linesShown = 20, keysShown = 10;
 
@@ -53,7 +53,7 @@ export class ApplicationsPage {
 
   constructor(private readonly complain: (text: string | undefined) => void) {
     this.element = h("div", {class: "service applications"},
-      h("section", {class: "panel", "aria-label": "Applications"}, h("h2", {}, "Applications"), this.note,
+      panel("Applications", this.note,
         table("applications stacked", ["name", "state", "node", "version", "saved keys", "actions"], this.applications), this.peers),
       this.detail);
   }
@@ -96,7 +96,7 @@ export class ApplicationsPage {
       h("div", {class: "tree"}, tree(all, all.filter((process) => !all.some((each) => each.pid === process.parent)))),
       table("errors", ["time", "node", "latest errors"], lineRows(true)),
       table("lines", ["time", "node", "latest output"], lineRows(false)));
-    if (!this.detail.firstElementChild?.isEqualNode(content)) this.detail.replaceChildren(content);
+    replace(this.detail, content);
   }
 
   private buttons(application: Application): HTMLElement {
@@ -113,7 +113,7 @@ export class ApplicationsPage {
   }
 
   private async change(action: string, body: object): Promise<void> {
-    const answer = await post(`/applications/${action}`, body).catch(() => ({error: "The node does not answer."}));
+    const answer = await ask(`/applications/${action}`, body);
     this.complain(answer.name ? undefined : answer.error);
     this.poll.now();
   }

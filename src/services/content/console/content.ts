@@ -1,7 +1,7 @@
 // Content of IPFS: names with their versions, pins and peers; committing a path, pinning a CID, and connecting a peer.
 import {clients} from "./clients";
-import {confirmed, decoded, h, rows, say, table, time} from "console/src/dom";
-import {Poll, post} from "console/src/live";
+import {confirmed, decoded, form, h, panel, rows, say, table, time} from "console/src/dom";
+import {ask, Poll} from "console/src/live";
 import {bytes, count} from "console/src/model";
 
 const everyMs = 2000;
@@ -31,14 +31,8 @@ interface Field {
   optional?: boolean;
 }
 
-function ask(name: string, body: object): Promise<any> {
-  return post(`/content/${name}`, body).catch(() => ({error: "The node does not answer."}));
-}
 function shortened(id: string): string {
   return id.length > 20 ? `${id.slice(0, 8)}…${id.slice(-8)}` : id;
-}
-function panel(label: string, ...children: HTMLElement[]): HTMLElement {
-  return h("section", {class: "panel", "aria-label": label}, h("h2", {}, label), ...children);
 }
 
 export class ContentPage {
@@ -86,7 +80,7 @@ export class ContentPage {
     const submit = async () => {
       button.disabled = true;
       say(working, "Working…");
-      const answer = await ask(route, Object.fromEntries(inputs.map((input) => [input.name, input.value.trim()])));
+      const answer = await ask(`/content/${route}`, Object.fromEntries(inputs.map((input) => [input.name, input.value.trim()])));
       button.disabled = false;
       say(working, "");
       this.complain(answer.error);
@@ -95,12 +89,8 @@ export class ContentPage {
       if (answer.key) location.hash = `#content/${encodeURIComponent(answer.key)}`;
       this.poll.now();
     };
-    const onsubmit = (event: Event) => {
-      event.preventDefault();
-      void submit();
-    };
     const labelled = fields.flatMap(({label}, i) => [h("label", {for: inputs[i]!.id}, label), inputs[i]!]);
-    return h("form", {class: "create", onsubmit}, ...labelled, button, working);
+    return form(submit, ...labelled, button, working);
   }
 
   /** The gateway is another origin, since it serves users' HTML. */
@@ -111,8 +101,8 @@ export class ContentPage {
 
   private async refresh(): Promise<void> {
     const key = this.chosenKey;
-    const overview: Overview = await ask("overview", {});
-    const log = key ? await ask("log", {key}) : undefined;
+    const overview: Overview = await ask("/content/overview", {});
+    const log = key ? await ask("/content/log", {key}) : undefined;
     if (key !== this.chosenKey) return;
     say(this.note, overview.error ?? log?.error ?? "");
     if (overview.error) return;
@@ -139,7 +129,7 @@ export class ContentPage {
 
   private async unpin(cid: string): Promise<void> {
     if (!await confirmed(`Unpin ${shortened(cid)}?`, "Blocks that no other pin needs will be removed.", "Unpin")) return;
-    this.complain((await ask("unpin", {cid})).error);
+    this.complain((await ask("/content/unpin", {cid})).error);
     this.poll.now();
   }
 }

@@ -1,7 +1,7 @@
 // PostgreSQL's instances, databases and queries; switching over, cancelling a query, and creating a database.
 import {clients} from "./clients";
-import {confirmed, decoded, facts, h, options, replace, rows, say, table, time} from "console/src/dom";
-import {Poll, post} from "console/src/live";
+import {confirmed, decoded, facts, form, h, options, panel, replace, rows, say, table, time} from "console/src/dom";
+import {ask, Poll} from "console/src/live";
 import {bytes, duration, milliseconds, short} from "console/src/model";
 import {DatabaseShards, type Sharded} from "./databases_shards";
 import {DatabaseTables} from "./databases_tables";
@@ -49,12 +49,6 @@ interface Queries {
   slowest: {database: string | null; calls: number; mean_ms: number; total_ms: number; query: string}[];
 }
 
-function ask<Answer>(name: string, body: object): Promise<Partial<Answer> & {error?: string}> {
-  return post(`/databases/${name}`, body).catch(() => ({error: "The node does not answer."}));
-}
-function panel(label: string, ...children: HTMLElement[]): HTMLElement {
-  return h("section", {class: "panel", "aria-label": label}, h("h2", {}, label), ...children);
-}
 function note(): HTMLElement {
   return h("p", {class: "note bad", role: "status"});
 }
@@ -105,17 +99,13 @@ export class DatabasesPage {
   private chosen = "main";
 
   constructor(private readonly complain: (text: string | undefined) => void) {
-    const onsubmit = (event: Event) => {
-      event.preventDefault();
-      void this.create();
-    };
     options(this.newInstance, [this.chosen]);
     for (const each of this.queryPanels) each.hidden = true;
     this.element = h("div", {class: "service databases-page"},
       panel("Instances", this.statusNote, this.change,
         table("instances stacked", ["instance", "version", "primary", "standbys", "connections", "trouble"], this.instances)),
       panel("Databases",
-        h("form", {class: "create", onsubmit}, h("label", {for: this.newName.id}, "Name"), this.newName,
+        form(() => this.create(), h("label", {for: this.newName.id}, "Name"), this.newName,
           h("label", {for: this.newOwner.id}, "Owner"), this.newOwner,
           h("label", {for: this.newInstance.id}, "Instance"), this.newInstance, this.creation),
         this.listNote, table("databases stacked", ["database", "instance", "owner", "size", "connections"], this.databases)),
@@ -133,7 +123,7 @@ export class DatabasesPage {
   }
 
   private async refreshStatus(): Promise<void> {
-    const {error, instances, sharded = [], change} = await ask<Status>("status", {});
+    const {error, instances, sharded = [], change} = await ask<Partial<Status>>("/databases/status", {});
     say(this.statusNote, error ?? "");
     if (!instances) return;
     this.shards.show(sharded);
@@ -167,7 +157,7 @@ export class DatabasesPage {
   }
 
   private async refreshList(): Promise<void> {
-    const {error, databases, unavailable} = await ask<Listing>("list", {});
+    const {error, databases, unavailable} = await ask<Partial<Listing>>("/databases/list", {});
     say(this.listNote, error ?? (unavailable?.length ? `The databases of ${unavailable.join(", ")} are missing: no primary answers.` : ""));
     if (!databases) return;
     this.tables.offer(databases.filter(({hidden}) => !hidden).map(({name}) => name));
@@ -179,7 +169,7 @@ export class DatabasesPage {
 
   private async refreshQueries(): Promise<void> {
     const instance = this.chosen;
-    const {error, running = [], slowest = []} = await ask<Queries>("queries", {instance});
+    const {error, running = [], slowest = []} = await ask<Partial<Queries>>("/databases/queries", {instance});
     if (instance !== this.chosen) return;
     say(this.queriesNote, error ?? "");
     const sessions = running.map((session) => ({name: `${instance}/${session.pid}`, session}));
@@ -195,7 +185,7 @@ export class DatabasesPage {
 
   /** Yields whether the cluster has done it. */
   private async act(route: string, body: object): Promise<boolean> {
-    const {error} = await ask(route, body);
+    const {error} = await ask(`/databases/${route}`, body);
     this.complain(error);
     for (const poll of [this.statusPoll, this.listPoll, this.queriesPoll]) poll.now();
     return !error;

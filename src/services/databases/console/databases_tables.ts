@@ -1,6 +1,6 @@
 // One database's tables, and a box for SQL in it. Both have the viewer's own rights.
-import {h, rows, say, table} from "console/src/dom";
-import {Poll, post} from "console/src/live";
+import {h, panel, rows, say, table} from "console/src/dom";
+import {ask, Poll} from "console/src/live";
 import {bytes, short} from "console/src/model";
 import {quoted, type SqlAnswer} from "console/src/sql";
 import {SqlPrompt} from "console/src/sql_prompt";
@@ -27,7 +27,7 @@ export class DatabaseTables {
   private readonly prompt = new SqlPrompt({id: "database-sql", send: (...request) => this.send(...request),
                                            ran: () => this.poll.now(), afterTimeout: "Run longer ones with psql."});
   readonly panels = [
-    h("section", {class: "panel", "aria-label": "Tables"}, h("h2", {}, "Tables"),
+    panel("Tables",
       h("div", {class: "create"}, h("label", {for: this.chosen.id}, "Database"), this.chosen, this.names), this.note,
       table("user-tables stacked", ["table", "kind", "owner", "rows, about", "size, about"], this.tables)),
     this.prompt.element];
@@ -47,7 +47,7 @@ export class DatabaseTables {
 
   private async send(sql: string, rows: number, seconds: number): Promise<SqlAnswer> {
     const body = {database: this.chosen.value || "postgres", sql, rows, seconds};
-    const answer = await post("/databases/query", body).catch(() => ({error: "The node does not answer."}));
+    const answer = await ask("/databases/query", body);
     if (typeof answer.error === "string") throw new Error(answer.error);
     return answer;
   }

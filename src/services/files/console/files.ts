@@ -1,7 +1,7 @@
 // The files: directories in pages, where copies lie, and simple file operations.
 import {clients} from "./clients";
-import {asked, confirmed, facts, h, put, rows, say, table, time} from "console/src/dom";
-import {Poll, post} from "console/src/live";
+import {asked, confirmed, facts, form, h, panel, put, replace, rows, say, table, time} from "console/src/dom";
+import {ask, Poll, post} from "console/src/live";
 import {bytes, count} from "console/src/model";
 
 const everyMs = 3000, previewBytes = 1024, uploadMax = 1 << 20, downloadMax = 256 << 20;
@@ -77,24 +77,16 @@ export class FilesPage {
   private opened?: Entry;
 
   constructor(private readonly complain: (text: string | undefined) => void) {
-    const form = h("form", {class: "create"}, h("label", {for: "directory"}, "New directory"), this.directory,
+    const fields = form(() => this.create(), h("label", {for: "directory"}, "New directory"), this.directory,
       h("button", {class: "primary"}, "Create"), h("label", {for: "upload"}, "Upload"), this.upload);
-    form.addEventListener("submit", (event) => {
-      event.preventDefault();
-      void this.create();
-    });
-    this.list = h("div", {}, form, table("entries stacked", ["name", "size", "copies on", "owner", "changed", ""], this.entries),
+    this.list = h("div", {}, fields, table("entries stacked", ["name", "size", "copies on", "owner", "changed", ""], this.entries),
                   this.first, " ", this.next);
-    const bucketForm = h("form", {class: "create"}, h("label", {for: "bucket"}, "New bucket"), this.bucketName,
+    const bucketForm = form(() => this.createBucket(), h("label", {for: "bucket"}, "New bucket"), this.bucketName,
       h("button", {}, "Create bucket"));
-    bucketForm.addEventListener("submit", (event) => {
-      event.preventDefault();
-      void this.createBucket();
-    });
     this.bucketPanel = h("section", {class: "panel", "aria-label": "Buckets"}, h("h2", {}, "Buckets of S3"), bucketForm,
       table("buckets stacked", ["bucket", "directory", "owner"], this.bucketRows), this.bucketNote);
-    this.element = h("div", {class: "service files"}, h("section", {class: "panel", "aria-label": "Files"},
-      h("h2", {}, "Files"), this.crumbs, this.note, this.list, this.file, this.content), this.bucketPanel);
+    this.element = h("div", {class: "service files"},
+      panel("Files", this.crumbs, this.note, this.list, this.file, this.content), this.bucketPanel);
   }
 
   show(shown: boolean, place: string): void {
@@ -131,7 +123,7 @@ export class FilesPage {
 
   private async ask(): Promise<void> {
     const path = this.path, after = this.after;
-    const report = await post("/files/list", {path, after}).catch(() => ({error: "The node does not answer."})) as Report;
+    const report = await ask("/files/list", {path, after}) as Report;
     if (path !== this.path || after !== this.after) return;
     put(this.note, "class", "note bad");
     say(this.note, report.error ?? "");
@@ -163,8 +155,7 @@ export class FilesPage {
   }
 
   private async presign(): Promise<void> {
-    const answer = await post("/files/presign", {path: this.objectName()}).catch(() => ({error: "The node does not answer."})) as
-      {url?: string; error?: string};
+    const answer = await ask("/files/presign", {path: this.objectName()}) as {url?: string; error?: string};
     this.complain(answer.error);
     if (answer.url) this.shared.replaceChildren(h("a", {href: answer.url, rel: "noreferrer"}, answer.url));
   }
@@ -183,7 +174,7 @@ export class FilesPage {
   private async showFile(entry: Entry): Promise<void> {
     const known = facts(["size", size(entry)], ["copies on", copies(entry)], ["owner", `${entry.owner}, group ${entry.group}`],
                         ["rights", rights(entry)], ["changed", time(entry.modified_ms)]);
-    if (!this.file.firstElementChild?.isEqualNode(known)) this.file.replaceChildren(known);
+    replace(this.file, known);
     if (this.opened?.modified_ms === entry.modified_ms && this.opened.size === entry.size) return;
     this.opened = entry;
     const path = this.path;
@@ -283,7 +274,7 @@ export class FilesPage {
   }
 
   private async change(path: string, body: object): Promise<boolean> {
-    const answer = await post(path, body).catch(() => ({error: "The node does not answer."}));
+    const answer = await ask(path, body);
     this.complain(answer.error);
     this.poll.now();
     return !answer.error;

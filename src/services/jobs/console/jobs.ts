@@ -2,7 +2,7 @@
 import {clients} from "./clients";
 import {barChart} from "console/src/bars";
 import {confirmed, facts, h, replace, rows, say, table} from "console/src/dom";
-import {Poll, post} from "console/src/live";
+import {ask, Poll, post} from "console/src/live";
 import {duration} from "console/src/model";
 
 const everyMs = 1000, barsMax = 200;
@@ -108,8 +108,7 @@ export class JobsPage {
 
   private async ask(): Promise<void> {
     const id = this.id;
-    const answer = await (id ? post("/jobs/logs", {id}) : post("/jobs/list", {}))
-      .catch(() => ({error: "The node does not answer."}));
+    const answer = await (id ? ask("/jobs/logs", {id}) : ask("/jobs/list", {}));
     if (id !== this.id) return;
     say(this.note, answer.error ?? "");
     this.list.hidden = !answer.jobs;
@@ -134,7 +133,7 @@ export class JobsPage {
 
   private async stopSchedule(id: number): Promise<void> {
     if (!await confirmed(`Stop schedule ${id}?`, "It forgets its totals and what it has read. Its output stays.", "Stop")) return;
-    const answer = await post("/jobs/stop", {id}).catch(() => ({error: "The node does not answer."}));
+    const answer = await ask("/jobs/stop", {id});
     this.complain(answer.error || undefined);
     this.poll.now();
   }
@@ -170,7 +169,7 @@ export class JobsPage {
   private async kill(): Promise<void> {
     const id = this.id;
     if (!await confirmed(`Kill job ${id}?`, "Its tasks are stopped, and it writes no output.", "Kill")) return;
-    const answer = await post("/jobs/kill", {id}).catch(() => ({error: "The node does not answer."}));
+    const answer = await ask("/jobs/kill", {id});
     this.complain(answer.error || undefined);
     this.poll.now();
   }

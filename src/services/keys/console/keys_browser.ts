@@ -1,5 +1,5 @@
 // Finds Redis's keys by pattern and type, and deletes them, sets strings and sets expiries.
-import {asked, confirmed, h, rows, say, table} from "console/src/dom";
+import {asked, confirmed, form, h, rows, say, table} from "console/src/dom";
 import {runCommands, Space, textOf, Word} from "./keys_calls";
 import {kinds, ValueView} from "./keys_values";
 
@@ -47,13 +47,9 @@ export class KeyBrowser {
 
   constructor(private readonly complain: (text: string | undefined) => void) {
     this.value = new ValueView(complain);
-    const onsubmit = (event: Event): void => {
-      event.preventDefault();
-      this.search();
-    };
     this.element = h("div", {class: "service"},
       h("section", {class: "panel", "aria-label": "Keys"},
-        h("form", {class: "create", onsubmit}, this.choice, this.pattern, this.type,
+        form(() => this.search(), this.choice, this.pattern, this.type,
           h("button", {"aria-label": "Search"}, "Search"),
           h("button", {type: "button", "aria-label": "Set a string", onclick: () => this.create()}, "Set a string")),
         table("keys stacked", ["key", "type", "TTL", "actions"], this.keys),

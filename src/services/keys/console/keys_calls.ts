@@ -1,5 +1,5 @@
 // Redis's commands, through the node's route (src/services/keys/redis/routes.h).
-import {post} from "console/src/live";
+import {ask} from "console/src/live";
 
 /** Bytes that are no plain text come in base64. */
 export type Word = string | {base64: string};
@@ -10,7 +10,7 @@ export interface Space {
 
 /** The answer of a route of keys. Errors: the node's refusal. */
 export async function askKeys<Answer>(action: string, body: object): Promise<Answer> {
-  const answer = await post(`/keys/${action}`, body).catch(() => ({error: "The node does not answer."}));
+  const answer = await ask(`/keys/${action}`, body);
   if (answer.error) throw new Error(answer.error);
   return answer;
 }

@@ -1,5 +1,5 @@
 // The 16,384 slots of Redis Cluster by group, coloured by load, and the primary and replicas of each group.
-import {h, rows, say, table} from "console/src/dom";
+import {h, panel, rows, say, table} from "console/src/dom";
 import {textOf, Word} from "./keys_calls";
 import {short} from "console/src/model";
 
@@ -47,7 +47,7 @@ export class SlotMap {
   private before = {ms: 0, versions: new Map<number, number | undefined>()};
 
   constructor() {
-    this.element = h("section", {class: "panel", "aria-label": "Slots"}, h("h2", {}, "Slots"), this.map, this.legend,
+    this.element = panel("Slots", this.map, this.legend,
       table("groups stacked", ["slots", "group", "keys", "per second", "primary", "replicas", "remarks"], this.groups));
   }
 

@@ -1,5 +1,5 @@
 // Bitcoin's chain as this node has it: blocks, pool and peers.
-import {facts, h, rows, say, table, time} from "console/src/dom";
+import {facts, form, h, panel, replace, rows, say, table, time} from "console/src/dom";
 import {brief} from "./chain_details";
 import {call, Poll} from "console/src/live";
 import {bytes, count} from "console/src/model";
@@ -33,18 +33,15 @@ export class BitcoinPanel {
   private head = "";
 
   constructor(private readonly complain: (text: string | undefined) => void) {
-    const form = h("form", {class: "create"}, h("label", {for: "miner"}, "Its coins go to"), this.address,
+    const fields = form(() => this.change(["generatetoaddress", 1, this.address.value.trim()]),
+      h("label", {for: "miner"}, "Its coins go to"), this.address,
       h("button", {type: "button", onclick: () => void this.newAddress()}, "New address"),
       h("button", {class: "primary"}, "Mine a block"));
-    form.addEventListener("submit", (event) => {
-      event.preventDefault();
-      void this.change(["generatetoaddress", 1, this.address.value.trim()]);
-    });
     this.element = h("div", {class: "service bitcoin"},
       h("section", {class: "panel", "aria-label": "Chain"}, h("h2", {}, "This node's chain in regtest"), this.note, this.state),
-      h("section", {class: "panel", "aria-label": "Latest blocks"}, h("h2", {}, "Latest blocks"), form,
+      panel("Latest blocks", fields,
         table("blocks stacked", ["block", "hash", "transactions", "size", "time"], this.blocks)),
-      h("section", {class: "panel", "aria-label": "Peers"}, h("h2", {}, "Peers"),
+      panel("Peers",
         table("peers", ["address", "program", "blocks at first", "connected by"], this.peers)));
   }
 
@@ -56,7 +53,7 @@ export class BitcoinPanel {
     try {
       const [chain, pool, peers] = await call("/ledgers/bitcoin", ["getblockchaininfo"], ["getmempoolinfo"], ["getpeerinfo"]);
       const state = facts(["height", String(chain.blocks)], ["pool", pool.size > 0 ? `${count(pool.size, "transaction")}, ${bytes(pool.bytes)}` : "empty"]);
-      if (!this.state.firstElementChild?.isEqualNode(state)) this.state.replaceChildren(state);
+      replace(this.state, state);
       rows(this.peers, (peers as Peer[]).map((peer) => ({...peer, name: peer.addr})), "No peer is connected.", (peer) => [
         peer.addr, peer.subver, String(peer.startingheight), peer.inbound ? "the peer" : "this node"]);
       if (chain.bestblockhash !== this.head) await this.update(chain.blocks);

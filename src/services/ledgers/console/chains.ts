@@ -2,7 +2,7 @@
 import {clients} from "./clients";
 import {BitcoinPanel} from "./bitcoin";
 import {brief, describe, link} from "./chain_details";
-import {h, options, put, rows, say, table, time} from "console/src/dom";
+import {form, h, options, panel, put, rows, say, table, time} from "console/src/dom";
 import {ask, change, ether, number, wei, type Block} from "./ethereum";
 import {Poll} from "console/src/live";
 
@@ -36,16 +36,12 @@ export class ChainsPage {
 
   constructor(private readonly complain: (text: string | undefined) => void) {
     this.bitcoin = new BitcoinPanel(complain);
-    const form = (submit: () => void, ...content: HTMLElement[]) => h("form", {class: "create", onsubmit: (event: Event) => {
-      event.preventDefault();
-      submit();
-    }}, ...content);
     this.ethereum = h("div", {class: "service"},
       h("section", {class: "panel", "aria-label": "Search"},
         form(() => (location.hash = `#chains/${this.search.value.trim()}`),
           h("label", {for: "search"}, "Block, transaction or account"), this.search, h("button", {}, "Find")), this.note),
       this.detail,
-      h("section", {class: "panel", "aria-label": "Latest blocks"}, h("h2", {}, "Latest blocks"),
+      panel("Latest blocks",
         form(() => void this.change(["evm_mine"]), h("button", {class: "primary"}, "Mine a block")),
         table("blocks stacked", ["block", "transactions", "gas", "time"], this.blocks)),
       h("section", {class: "panel", "aria-label": "Accounts"}, h("h2", {}, "Funded accounts"),

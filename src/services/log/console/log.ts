@@ -1,7 +1,7 @@
 // Topics and consumer groups of the log: sizes, rates and lag.
 import {clients} from "./clients";
-import {confirmed, h, rows, say, table} from "console/src/dom";
-import {get, Poll, post} from "console/src/live";
+import {confirmed, form, h, panel, rows, say, table} from "console/src/dom";
+import {ask, get, Poll} from "console/src/live";
 import {bytes, count, short} from "console/src/model";
 import {Group, groupName, TopicView, whole} from "./log_topic";
 
@@ -39,16 +39,12 @@ export class LogPage {
   private readonly poll = new Poll(everyMs, () => this.ask());
 
   constructor(private readonly complain: (text: string | undefined) => void) {
-    const form = h("form", {class: "create"}, h("label", {for: "topic-name"}, "New topic"), this.name,
+    const fields = form(() => this.create(), h("label", {for: "topic-name"}, "New topic"), this.name,
       h("label", {for: "topic-partitions"}, "Partitions"), this.partitions, h("button", {class: "primary"}, "Create"));
-    form.addEventListener("submit", (event) => {
-      event.preventDefault();
-      void this.create();
-    });
     this.overview = h("div", {class: "service"},
-      h("section", {class: "panel", "aria-label": "Topics"}, h("h2", {}, "Topics"), form,
+      panel("Topics", fields,
         table("topics", ["topic", "partitions", "replicas", "records", "size", "records/s", ""], this.topics), this.more),
-      h("section", {class: "panel", "aria-label": "Consumer groups"}, h("h2", {}, "Consumer groups"),
+      panel("Consumer groups",
         table("groups", ["group", "state", "members", "reads", "lag"], this.groups)));
     this.element = h("div", {class: "log"}, this.overview, this.topic.element);
   }
@@ -97,7 +93,7 @@ export class LogPage {
   }
 
   private async change(path: string, body: object): Promise<boolean> {
-    const answer = await post(path, body).catch(() => ({error: "The node does not answer."}));
+    const answer = await ask(path, body);
     this.complain(answer.error);
     return !answer.error;
   }

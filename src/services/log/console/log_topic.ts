@@ -1,6 +1,6 @@
 // One topic of the log: its records, partitions, consumer groups and settings.
-import {h, options, rows, say, table, time} from "console/src/dom";
-import {Poll, post} from "console/src/live";
+import {form, h, options, panel, rows, say, table, time} from "console/src/dom";
+import {ask, Poll} from "console/src/live";
 import {bytes, short} from "console/src/model";
 
 const everyMs = 2000;
@@ -66,10 +66,6 @@ export function whole(value: number): string {
   return value < 1000 ? String(value) : short(value);
 }
 
-function send<Answer>(path: string, body: object): Promise<Answer & {error?: string}> {
-  return post(path, body).catch(() => ({error: "The node does not answer."}));
-}
-
 function remark(text: string): HTMLElement {
   return h("span", {class: "hint"}, text);
 }
@@ -120,18 +116,12 @@ export class TopicView {
   private readonly poll = new Poll(everyMs, () => this.ask());
 
   constructor() {
-    const form = h("form", {class: "create"}, h("label", {for: "records-partition"}, "Partition"), this.partition,
+    const fields = form(() => this.readTyped(), h("label", {for: "records-partition"}, "Partition"), this.partition,
       h("label", {for: "records-from"}, "From"), this.place,
       h("button", {class: "primary", "aria-label": "Show records"}, "Show"), this.earlier, this.later);
-    form.addEventListener("submit", (event) => {
-      event.preventDefault();
-      this.readTyped();
-    });
-    const panel = (label: string, ...content: HTMLElement[]) =>
-      h("section", {class: "panel", "aria-label": label}, h("h2", {}, label), ...content);
     this.element = h("div", {class: "service topic"},
       h("div", {}, h("p", {class: "path"}, h("a", {href: "#log"}, "Topics"), " / ", this.title), this.problem),
-      panel("Records", form, table("records", ["offset", "time", "key", "value", "headers"], this.records), this.note),
+      panel("Records", fields, table("records", ["offset", "time", "key", "value", "headers"], this.records), this.note),
       panel("Partitions",
         table("partitions", ["partition", "leader", "replicas", "first offset", "next offset", "size",
                              "compacted before", "last stable offset", "open transactions"], this.partitions)),
@@ -161,7 +151,7 @@ export class TopicView {
   }
 
   private async ask(): Promise<void> {
-    const name = this.name, details = await send<Details>("/log/topic", {name});
+    const name = this.name, details = await ask<Details>("/log/topic", {name});
     if (name !== this.name) return;
     say(this.problem, details.error ?? "");
     if (details.error) return;
@@ -189,7 +179,7 @@ export class TopicView {
 
   private async read(place: Place): Promise<void> {
     const turn = ++this.reads;
-    const page = await send<Records>("/log/records", {name: this.name, partition: Number(this.partition.value), ...place});
+    const page = await ask<Records>("/log/records", {name: this.name, partition: Number(this.partition.value), ...place});
     if (turn !== this.reads) return;
     this.showRecords(page.error ? undefined : page);
     const held = page.end > page.start ? `The partition holds offsets ${page.start} to ${page.end - 1}.`

@@ -1,7 +1,7 @@
 // Queues: their backlogs, rates and consumers, the bindings that lead to them, and their first messages.
 import {clients} from "./clients";
-import {asked, confirmed, h, rows, say, table} from "console/src/dom";
-import {Poll, post} from "console/src/live";
+import {asked, confirmed, h, panel, rows, say, table} from "console/src/dom";
+import {ask, Poll} from "console/src/live";
 import {bytes, short} from "console/src/model";
 
 const everyMs = 2000, mostShown = 200, messagesShown = 10, payloadBytesShown = 500;
@@ -63,11 +63,11 @@ export class QueuesPage {
 
   constructor(private readonly complain: (text: string | undefined) => void) {
     this.element = h("div", {class: "service"},
-      h("section", {class: "panel", "aria-label": "Queues"}, h("h2", {}, "Queues"), this.note,
+      panel("Queues", this.note,
         table("queues stacked", ["queue", "ready", "size", "unacknowledged", "consumers", "in/s", "out/s", "actions"], this.queues),
         this.more),
       this.messages,
-      h("section", {class: "panel", "aria-label": "Bindings"}, h("h2", {}, "Bindings"),
+      panel("Bindings",
         table("bindings stacked", ["exchange", "key", "arguments", "leads to"], this.bindings)));
   }
 
@@ -76,7 +76,7 @@ export class QueuesPage {
   }
 
   private async ask(): Promise<void> {
-    const listed: Listed = await post("/queues/list", {most: mostShown}).catch(() => ({error: "The node does not answer."}));
+    const listed: Listed = await ask("/queues/list", {most: mostShown});
     say(this.note, listed.error ?? "");
     if (!listed.queues) return;
     const now = performance.now(), {ms, totals} = this.before;
@@ -129,7 +129,7 @@ export class QueuesPage {
   }
 
   private async call(action: string, body: object): Promise<{messages?: Message[]}> {
-    const answer = await post(`/queues/${action}`, body).catch(() => ({error: "The node does not answer."}));
+    const answer = await ask(`/queues/${action}`, body);
     this.complain(answer.error);
     this.poll.now();
     return answer;

@@ -1,5 +1,5 @@
 // The routes of streams (src/services/streams/service/routes.h).
-import {post} from "console/src/live";
+import {ask} from "console/src/live";
 import type {Column, SqlAnswer, SqlResult} from "console/src/sql";
 
 /** Only tables and materialized views have the members from `state` on. */
@@ -25,7 +25,7 @@ const querySeconds = 5;
 
 /** Throws if the node refuses or does not answer. */
 async function askStreams<Answer>(route: string, body: object): Promise<Answer> {
-  const answer = await post(`/streams/${route}`, body).catch(() => ({error: "The node does not answer."}));
+  const answer = await ask(`/streams/${route}`, body);
   if (typeof answer.error === "string") throw new Error(answer.error);
   return answer;
 }

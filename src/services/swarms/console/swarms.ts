@@ -1,7 +1,7 @@
 // The cluster's torrents: their pieces, speed and peers; seeding a path, fetching a link, and stopping.
 import {clients} from "./clients";
-import {confirmed, facts, h, put, rows, say, svg, table} from "console/src/dom";
-import {Poll, post} from "console/src/live";
+import {confirmed, facts, form, h, panel, put, replace, rows, say, svg, table} from "console/src/dom";
+import {ask, Poll} from "console/src/live";
 import {bytes} from "console/src/model";
 
 const everyMs = 1000, makingEveryMs = 300;
@@ -36,9 +36,6 @@ interface Torrent {
   peers: Peer[];
 }
 
-function ask(name: string, body: object): Promise<any> {
-  return post(`/swarms/${name}`, body).catch(() => ({error: "The node does not answer."}));
-}
 function speed(of: Peer | Torrent): string {
   return `↑ ${bytes(of.upload_rate)}/s ↓ ${bytes(of.download_rate)}/s`;
 }
@@ -47,12 +44,6 @@ function percent(part: number, whole: number): string {
 }
 function field(id: string, placeholder: string): HTMLInputElement {
   return h("input", {id, class: "wide", placeholder, required: true, autocomplete: "off", spellcheck: "false"});
-}
-function form(submit: () => Promise<void>, ...children: HTMLElement[]): HTMLElement {
-  return h("form", {class: "create", onsubmit: (event: Event) => {
-    event.preventDefault();
-    void submit();
-  }}, ...children);
 }
 
 export class SwarmsPage {
@@ -76,8 +67,7 @@ export class SwarmsPage {
   private chosen = "";
 
   constructor(private readonly complain: (text: string | undefined) => void) {
-    this.element = h("div", {class: "service swarms"}, h("section", {class: "panel", "aria-label": "Torrents"},
-      h("h2", {}, "Torrents"), this.note,
+    this.element = h("div", {class: "service swarms"}, panel("Torrents", this.note,
       form(() => this.seed(), h("label", {for: "seed-path"}, "Path in the cluster"), this.path,
         h("button", {class: "primary"}, "Seed"), this.making),
       form(() => this.fetch(), h("label", {for: "get-link"}, "Link to fetch"), this.link, h("label", {for: "get-into"}, "Into"),
@@ -93,9 +83,9 @@ export class SwarmsPage {
 
   private async refresh(): Promise<void> {
     const chosen = this.chosen;
-    const all = await ask("list", {});
+    const all = await ask("/swarms/list", {});
     const torrents: Torrent[] = all.torrents ?? [];
-    const one = torrents.some(({hash}) => hash === this.chosen) ? await ask("list", {torrent: this.chosen}) : undefined;
+    const one = torrents.some(({hash}) => hash === this.chosen) ? await ask("/swarms/list", {torrent: this.chosen}) : undefined;
     if (chosen !== this.chosen) return;
     put(this.note, "class", "note bad");
     say(this.note, all.error ?? "");
@@ -113,7 +103,7 @@ export class SwarmsPage {
     say(this.title, torrent.name || torrent.hash);
     const known = facts(["hash", torrent.hash], ["folder", torrent.folder], ["pieces", String(torrent.pieces)],
                         ["nodes", String(torrent.nodes)], ["sent", bytes(torrent.uploaded)]);
-    if (!this.known.firstElementChild?.isEqualNode(known)) this.known.replaceChildren(known);
+    replace(this.known, known);
     if (this.magnet.value !== torrent.magnet) this.magnet.value = torrent.magnet;
     put(this.map, "viewBox", `0 0 ${Math.max(1, torrent.map.length)} 1`);
     put(this.map, "aria-label", `Map of pieces: ${percent(torrent.done, torrent.bytes)} are there`);
@@ -125,19 +115,19 @@ export class SwarmsPage {
   }
 
   private async seed(): Promise<void> {
-    const begun = await ask("make", {path: this.path.value, seed: true});
+    const begun = await ask("/swarms/make", {path: this.path.value, seed: true});
     let state = begun;
     while (!state.error && !state.magnet) {
       say(this.making, `Hashing: ${percent(state.hashed ?? 0, state.bytes ?? 0)}`);
       await new Promise((resolve) => setTimeout(resolve, makingEveryMs));
-      state = await ask("making", begun);
+      state = await ask("/swarms/making", begun);
     }
     say(this.making, "");
     this.added(state, this.path);
   }
 
   private async fetch(): Promise<void> {
-    this.added(await ask("get", {magnet: this.link.value.trim(), into: this.into.value}), this.link);
+    this.added(await ask("/swarms/get", {magnet: this.link.value.trim(), into: this.into.value}), this.link);
   }
 
   private added(answer: {error?: string; hash?: string}, input: HTMLInputElement): void {
@@ -153,7 +143,7 @@ export class SwarmsPage {
       this.chosen = "";
       location.hash = "#swarms";
     }
-    this.complain((await ask("stop", {torrent: torrent.hash})).error);
+    this.complain((await ask("/swarms/stop", {torrent: torrent.hash})).error);
     this.poll.now();
   }
 }
