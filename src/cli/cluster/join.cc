@@ -19,12 +19,15 @@
 #include "engine/runtime/real/system_file.h"
 #include "engine/runtime/real/tls.h"
 #include "engine/runtime/task_group.h"
+#include "engine/runtime/timeout.h"
 #include "front/access/join_token.h"
+#include "front/clients/stream_tasks.h"
 #include "front/command/ask_nodes.h"
 #include "front/command/look_until.h"
 #include "front/command/node_tls.h"
 #include "front/command/output.h"
 #include "front/command/passwords.h"
+#include "front/command/run_task.h"
 #include "front/config/further_nodes.h"
 #include "front/http/http_client.h"
 #include "front/http/json_members.h"
@@ -32,7 +35,7 @@
 namespace asterism {
 namespace {
 
-constexpr Duration ask_limit = 10s, join_begin_limit = 30s, connect_limit = 5s, loop_margin = 1s;
+constexpr Duration ask_limit = 10s, join_begin_limit = 30s, connect_limit = 5s;
 constexpr Duration serve_limit = 60s;
 constexpr size_t token_bytes_max = 1024, members_max = 1000;
 constexpr int begin_tries = 3;
@@ -74,18 +77,12 @@ Result<JoinTokenText> read_token(const std::string& path) {
   return token;
 }
 
-Task<void> connect_once(Network& network, Address to, Result<Address>& out) {
-  auto stream = co_await connect(network, to);
-  out = stream ? Result<Address>((*stream)->local_address()) : fail(stream.error());
-}
-
 /// This machine's end of a connection to the address.
-Result<Address> try_to_connect(RealCore& core, const Address& to) {
-  Result<Address> found = fail(ErrorCode::timeout, "no node answers there");
-  TaskGroup tasks(core.executor());
-  tasks.spawn(connect_once(core.network(), to, found));
-  core.run_until([&] { return tasks.size() == 0; }, connect_limit);
-  return found;
+Task<Result<Address>> try_to_connect(Network& network, Address to) {
+  const auto stream = co_await with_timeout(connect_limit, connect_stream(network, to));
+  if (stream) co_return (*stream)->local_address();
+  if (stream.error().code == ErrorCode::timeout) co_return fail(ErrorCode::timeout, "no node answers there");
+  co_return fail(stream.error());
 }
 
 /// Behind a firewall the change would begin, and wait for a node that cannot take part.
@@ -94,7 +91,7 @@ Status check_port_between_nodes(Joining& joining) {
     // Only the member that has answered is known to run.
     if (seed.address != joining.member.host || machine_of(seed.id, seed.place) == joining.config.id) continue;
     const Address to{seed.address, seed.rpc_port};
-    if (const auto connected = try_to_connect(joining.core, to); !connected)
+    if (const auto connected = *run_task(joining.core, try_to_connect(joining.core.network(), to)); !connected)
       return fail(ErrorCode::unavailable,
                   "{}: {}. Open port {} between all machines of the cluster, in both directions", to.to_string(),
                   connected.error().message, to.port);
@@ -104,7 +101,7 @@ Status check_port_between_nodes(Joining& joining) {
 
 /// From where this machine reaches the member.
 Result<std::string> own_address(Joining& joining) {
-  const Result<Address> found = try_to_connect(joining.core, joining.member);
+  const Result<Address> found = *run_task(joining.core, try_to_connect(joining.core.network(), joining.member));
   if (!found) return fail(found.error().code, "{}: {}", joining.member.to_string(), found.error().message);
   if (is_loopback(found->host))
     return fail(ErrorCode::invalid_argument, "{} is this machine: say with --address at which address the node listens",
@@ -112,18 +109,11 @@ Result<std::string> own_address(Joining& joining) {
   return found->host;
 }
 
-Task<void> call_once(Network& network, HttpCall call, Result<HttpResponse>& out) {
-  out = co_await http_call(network, std::move(call));
-}
-
 /// Asks again where the member does not know its outcome, as after a change of the metadata leader. Otherwise the
 /// cluster could wait for a node whose command has given up. The claim makes a repeated request the same request.
 Result<HttpResponse> call_member(RealCore& core, Network& network, const HttpCall& call) {
   for (int tries = 1;; ++tries) {
-    Result<HttpResponse> answer = fail(ErrorCode::timeout, "it did not answer in time");
-    TaskGroup tasks(core.executor());
-    tasks.spawn(call_once(network, call, answer));
-    core.run_until([&] { return tasks.size() == 0; }, call.limit + loop_margin);
+    Result<HttpResponse> answer = *run_task(core, http_call(network, call));
     if (!answer || answer->status != 503 || tries == unavailable_tries) return answer;
     core.run_until([] { return false; }, unavailable_pause);
   }

@@ -4,6 +4,7 @@
 
 #include "front/command/node_tls.h"
 #include "front/command/output.h"
+#include "front/command/run_task.h"
 #include "front/http/http_guard.h"
 #include "front/http/json_members.h"
 
@@ -11,8 +12,6 @@ namespace asterism {
 namespace {
 
 constexpr Duration decide_limit = 25s, relay_limit = 3s;
-// Beyond every call's own limit, so that it is the call that says what went wrong.
-constexpr Duration loop_margin = 1s;
 constexpr double start_seconds = 10;  // after which the others know of a node if they can reach it
 
 Result<boost::json::object> object_of(Result<HttpResponse> response) {
@@ -35,22 +34,11 @@ Task<void> ask(Network& network, HttpCall call, Result<boost::json::object>& out
   out = object_of(co_await http_call(network, std::move(call)));
 }
 
-Task<void> call_into(Network& network, HttpCall call, Result<HttpResponse>& out) {
-  out = co_await http_call(network, std::move(call));
-}
-
 /// Unless the call has a login of its own.
 void show_proof(const NodeConfig& config, HttpCall& call) {
   for (const auto& [name, value] : call.headers)
     if (name == "Authorization") return;
   std::ranges::move(headers_for(config), std::back_inserter(call.headers));
-}
-
-/// The one to reach the node with; `made` owns it where it was made for the node.
-Result<Network*> asking_network(RealCore& core, const NodeConfig& config, std::vector<std::unique_ptr<Network>>& made) {
-  TRY(auto tls, asking_tls(core, config));
-  if (!tls) return &core.network();
-  return made.emplace_back(std::move(tls)).get();
 }
 
 Result<boost::json::object> unanswered() { return fail(ErrorCode::timeout, "it did not answer in time"); }
@@ -84,32 +72,27 @@ HttpHeaders headers_for(const NodeConfig& config) {
 StatusQuestion::StatusQuestion(RealCore& core, std::vector<NodeConfig> configs) : tasks_(core.executor()) {
   for (NodeConfig& config : configs) answers_.push_back({config, running_process(config), unanswered()});
   for (NodeAnswer& answer : answers_) {
-    auto network = asking_network(core, answer.config, networks_);
-    if (!network) {
-      answer.status = fail(std::move(network).error());
+    auto tls = asking_tls(core, answer.config);
+    if (!tls) {
+      answer.status = fail(std::move(tls).error());
       continue;
     }
+    Network& network = *tls ? *networks_.emplace_back(std::move(*tls)) : core.network();
     HttpCall call{.to = answer.config.http(), .target = "/status"};
     call.limit = is_remote(answer.config) && !is_called_down(answer.config) ? remote_limit : local_limit;
     show_proof(answer.config, call);
-    tasks_.spawn(ask(**network, std::move(call), answer.status));
+    tasks_.spawn(ask(network, std::move(call), answer.status));
   }
 }
 
 StatusQuestion::~StatusQuestion() { tasks_.cancel(); }
 
 Result<HttpResponse> call_node(const NodeConfig& config, HttpCall call) {
-  Result<HttpResponse> answer = fail(ErrorCode::timeout, "it did not answer in time");
   RealCore core;
-  std::vector<std::unique_ptr<Network>> networks;
-  TRY(Network * network, asking_network(core, config, networks));
+  TRY(const std::unique_ptr<Network> tls, asking_tls(core, config));
   call.to = config.http();
   show_proof(config, call);
-  const Duration limit = call.limit + loop_margin;
-  TaskGroup tasks(core.executor());
-  tasks.spawn(call_into(*network, std::move(call), answer));
-  core.run_until([&] { return tasks.size() == 0; }, limit);
-  return answer;
+  return *run_task(core, http_call(tls ? *tls : core.network(), std::move(call)));
 }
 
 Result<boost::json::object> ask_node(const NodeConfig& config, HttpCall call) {
