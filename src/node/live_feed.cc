@@ -182,14 +182,11 @@ Task<void> LiveFeed::ask(NodeId node) {
 Task<void> LiveFeed::ask_supervisor() {
   auto answer = co_await environment_->ask_supervisor(R"({"action":"list"})");
   asking_supervisor_ = false;
-  boost::json::error_code bad;
-  const boost::json::value value = answer ? boost::json::parse(*answer, bad) : boost::json::value();
-  const boost::json::object* object = value.if_object();
-  const boost::json::value* nodes = object && !bad ? object->if_contains("nodes") : nullptr;
-  processes_ = nodes && nodes->is_object() ? nodes->get_object() : boost::json::object();
-  const boost::json::value* problem = object && !bad ? object->if_contains("problem") : nullptr;
-  if (!problem || !problem->is_string() || supervisor_problem_ == problem->get_string()) co_return;
-  supervisor_problem_ = std::string(problem->get_string());
+  const boost::json::object list = parse_json_object(answer.value_or("")).value_or(boost::json::object());
+  processes_ = object_member(list, "nodes");
+  const std::string problem = exact_text_member(list, "problem");
+  if (problem.empty() || problem == supervisor_problem_) co_return;
+  supervisor_problem_ = problem;
   note("down", supervisor_problem_);
 }
 
@@ -331,12 +328,9 @@ Task<Status> LiveFeed::send_news(WebSocketConnection& socket, Console& console) 
 
 Task<void> LiveFeed::read_choices(WebSocketConnection& socket, std::shared_ptr<Console> console) {
   while (auto message = co_await socket.receive()) {
-    boost::json::error_code bad;
-    const boost::json::value value = boost::json::parse(message->payload, bad);
-    const boost::json::object* object = bad ? nullptr : value.if_object();
-    const boost::json::value* keyspace = object ? object->if_contains("keyspace") : nullptr;
-    if (!keyspace || !keyspace->is_string()) continue;
-    console->keyspace.assign(keyspace->get_string().data(), keyspace->get_string().size());
+    const std::optional<boost::json::object> choice = parse_json_object(message->payload);
+    if (!choice || !choice->contains("keyspace")) continue;
+    console->keyspace = exact_text_member(*choice, "keyspace");
     console->chosen = true;
     console->shards.reset();
     changed_.wake_all();

@@ -23,10 +23,8 @@ struct AuditOptions {
 
 Result<boost::json::object> ask_for_trail(const std::string& data, const std::string& target) {
   TRY(const std::vector<NodeAnswer> answers, ask_status(data));
-  const boost::json::object* fresh = freshest(answers);
-  const auto asked =
-      std::ranges::find_if(answers, [&](const NodeAnswer& each) { return each.status && &*each.status == fresh; });
-  if (asked == answers.end())
+  const NodeAnswer* asked = freshest_answer(answers);
+  if (asked == nullptr)
     return fail(ErrorCode::unavailable, "no node answers: changes.log in each node's folder has its part of the trail");
   return ask_node(asked->config, {.target = target, .limit = audit_limit});
 }
@@ -46,13 +44,11 @@ Status print_trail(const AuditOptions& options, int64_t since_us) {
   const std::string target =
       fmt::format("/audit?lines={}&since_us={}&text={}", lines, since_us, percent_encode(options.text));
   TRY(const boost::json::object trail, ask_for_trail(options.data, target));
-  for (const boost::json::value& line : array_member(trail, "lines"))
-    if (line.is_object()) print_line(options.json ? boost::json::serialize(line) : describe_act(line.get_object()));
+  for (const boost::json::object& line : objects_in(trail, "lines"))
+    print_line(options.json ? boost::json::serialize(line) : describe_act(line));
   if (!options.lines && array_member(trail, "lines").size() == TrailQuery::lines_max)
     print_error(fmt::format("these are the last {} acts: --grep finds earlier ones", TrailQuery::lines_max));
-  std::vector<std::string> silent;
-  for (const boost::json::value& name : array_member(trail, "silent"))
-    if (name.is_string()) silent.push_back(printable(std::string_view(name.get_string())));
+  const std::vector<std::string> silent = texts_member(trail, "silent");
   if (silent.empty()) return {};
   return fail(ErrorCode::unavailable, "no answer from {}: the acts that clients asked for there are missing",
               fmt::join(silent, ", "));

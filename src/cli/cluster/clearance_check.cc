@@ -57,10 +57,9 @@ Result<boost::json::object> ask_clearance(const NodeConfig& asked, const std::st
 }
 
 void print_obstacles(const boost::json::object& clearance, bool of_wipe) {
-  for (const boost::json::value& each : array_member(clearance, "obstacles")) {
-    const boost::json::object* obstacle = each.if_object();
-    if (obstacle == nullptr || (!of_wipe && text_member(*obstacle, "kind") == "only_copy")) continue;
-    print_line(fmt::format("  {}: {}", text_member(*obstacle, "service"), text_member(*obstacle, "what")));
+  for (const boost::json::object& obstacle : objects_in(clearance, "obstacles")) {
+    if (!of_wipe && text_member(obstacle, "kind") == "only_copy") continue;
+    print_line(fmt::format("  {}: {}", text_member(obstacle, "service"), text_member(obstacle, "what")));
   }
 }
 

@@ -25,12 +25,10 @@ struct DatacenterOptions {
 };
 
 Result<boost::json::object> ask_datacenters(const std::string& data) {
-  TRY(const std::vector<NodeAnswer> answers, ask_status(data));
-  const boost::json::object* fresh = freshest(answers);
-  if (fresh == nullptr) return fail(ErrorCode::unavailable, "no node answers: start the cluster with asterism up");
-  if (!fresh->contains("datacenters"))
+  TRY(boost::json::object status, status_of_cluster(data));
+  if (!status.contains("datacenters"))
     return fail(ErrorCode::unsupported, "this is possible when all nodes run this version");
-  return *fresh;
+  return status;
 }
 
 Status print_datacenters(const DatacenterOptions& options) {
@@ -122,10 +120,10 @@ Status take_over(const DatacenterOptions& options) {
   if (options.yes) {
     TRY(outcome, ask_for_takeover(options, node, true));
   }
-  const boost::json::array& risks = array_member(outcome, "risks");
+  const std::vector<std::string> risks = texts_member(outcome, "risks");
   if (options.json) print_line(boost::json::serialize(outcome));
-  for (const boost::json::value& risk : risks)
-    if (!options.json && risk.is_string()) print_line(printable(std::string_view(risk.get_string())));
+  for (const std::string& risk : risks)
+    if (!options.json) print_line(risk);
   if (outcome["taken_over"] == true) {
     if (options.json) return {};
     print_line(fmt::format("{} has taken over. {} catches up by itself when it returns", side, other));
@@ -154,9 +152,7 @@ CLI::App& add_datacenter_command(CLI::App& parent, Chosen& chosen, const char* n
 }
 
 std::string describe_stretch(const boost::json::object& state) {
-  std::vector<std::string> sides;
-  for (const boost::json::value& side : array_member(state, "sides"))
-    if (side.is_string()) sides.push_back(printable(std::string_view(side.get_string())));
+  const std::vector<std::string> sides = texts_member(state, "sides");
   const std::string phase = text_member(state, "stretch"), behind = text_member(state, "behind");
   const std::string witness = text_member(state, "witness");
   const std::string writes = phase == "whole" ? "every write is in both"
@@ -175,13 +171,11 @@ std::vector<std::string> describe_datacenters(const boost::json::object& status)
   if (!array_member(state, "sides").empty()) lines.push_back(describe_stretch(state));
   if (const std::string home = text_member(state, "home"); !home.empty())
     lines.push_back("leaders are at home in " + home);
-  for (const boost::json::value& each : array_member(state, "homes")) {
-    const boost::json::object* home = each.if_object();
-    if (home == nullptr) continue;
-    const std::string part = home->contains("part") ? fmt::format("part {} of ", text_member(*home, "part")) : "";
-    const bool keeps_all = home->contains("keeps_all") && home->at("keeps_all") == true;
-    lines.push_back(fmt::format("{}{} is {} in {}", part, text_member(*home, "of"),
-                                keeps_all ? "kept wholly" : "at home", text_member(*home, "datacenter")));
+  for (const boost::json::object& home : objects_in(state, "homes")) {
+    const std::string part = home.contains("part") ? fmt::format("part {} of ", text_member(home, "part")) : "";
+    const bool keeps_all = flag_member(home, "keeps_all");
+    lines.push_back(fmt::format("{}{} is {} in {}", part, text_member(home, "of"),
+                                keeps_all ? "kept wholly" : "at home", text_member(home, "datacenter")));
   }
   return lines;
 }

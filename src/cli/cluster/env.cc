@@ -39,10 +39,9 @@ Result<std::vector<NodeConfig>> serving_machines(const std::string& data) {
   std::vector<NodeConfig> machines;
   if (status == nullptr)
     return fail(ErrorCode::unavailable, "no node {} answers: start the cluster with asterism up", cluster_place(data));
-  for (const boost::json::value& member : array_member(*status, "nodes")) {
-    const boost::json::value* is_up = find_member(member.as_object(), "up");
-    NodeConfig node = member_config(answers.front().config, member.as_object());
-    if (is_up != nullptr && *is_up == true && !node.is_further()) machines.push_back(std::move(node));
+  for (const boost::json::object& member : objects_in(*status, "nodes")) {
+    NodeConfig node = member_config(answers.front().config, member);
+    if (flag_member(member, "up") && !node.is_further()) machines.push_back(std::move(node));
   }
   if (machines.empty()) return fail(ErrorCode::unavailable, "no node {} serves yet", cluster_place(data));
   return machines;

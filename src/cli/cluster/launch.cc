@@ -33,18 +33,13 @@ bool says_it_has_left(const Error& error) {
 }
 
 static Status read_report(const NodeConfig& config, const std::optional<std::string>& line) {
-  boost::system::error_code error;
-  boost::json::value report = line ? boost::json::parse(*line, error) : boost::json::value();
-  const auto* members = report.if_object();
-  if (!line || error || !members)
-    return fail(ErrorCode::closed, "{} ended before it served: see {}", config.name, log_path(config));
-  if (flag_member(*members, "ready")) return {};
-  const auto* code = members->if_contains("code");
-  const auto* message = members->if_contains("error");
-  const bool known = code && code->is_int64() && code->get_int64() >= 0 &&
-                     code->get_int64() <= static_cast<int64_t>(ErrorCode::internal);
-  return fail(known ? static_cast<ErrorCode>(code->get_int64()) : ErrorCode::internal, "{}: {}", config.name,
-              message && message->is_string() ? std::string_view(message->get_string()) : "unknown error");
+  const std::optional<boost::json::object> report = parse_json_object(line.value_or(""));
+  if (!report) return fail(ErrorCode::closed, "{} ended before it served: see {}", config.name, log_path(config));
+  if (flag_member(*report, "ready")) return {};
+  const int64_t code = integer_member(*report, "code");
+  const bool is_known = code >= 0 && code <= static_cast<int64_t>(ErrorCode::internal);
+  return fail(is_known ? static_cast<ErrorCode>(code) : ErrorCode::internal, "{}: {}", config.name,
+              exact_text_member(*report, "error"));
 }
 
 Result<std::unique_ptr<NodeLaunch>> NodeLaunch::start(RealCore& core, const NodeConfig& first, const LaunchOptions& how,

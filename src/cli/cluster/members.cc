@@ -41,32 +41,18 @@ struct Watched {
   bool member = false;  // once it is over
 };
 
-std::string text_at(const boost::json::object& object, std::string_view path) {
-  const boost::json::value* value = find_member(object, path);
-  return value && value->is_string() ? printable(std::string_view(value->get_string())) : std::string();
-}
-
 uint64_t count_at(const boost::json::object& object, std::string_view path) {
-  const boost::json::value* value = find_member(object, path);
-  return value && value->is_int64() && value->get_int64() > 0 ? static_cast<uint64_t>(value->get_int64()) : 0;
-}
-
-bool flag_at(const boost::json::object& object, std::string_view path) {
-  const boost::json::value* value = find_member(object, path);
-  return value && value->is_bool() && value->get_bool();
+  return static_cast<uint64_t>(std::max<int64_t>(0, integer_member(object, path)));
 }
 
 bool has_change_about(const boost::json::object& status, const std::string& name) {
-  const boost::json::value* change = status.if_contains("change");
-  return change != nullptr && change->is_object() && is_about(change->get_object(), name);
+  return status.contains("change") && is_about(object_member(status, "change"), name);
 }
 
 /// The machines that a change is about.
 std::vector<std::string> machines_in(const boost::json::object& change) {
-  std::vector<std::string> names;
-  for (const boost::json::value& name : array_member(change, "machines"))
-    if (name.is_string()) names.push_back(printable(std::string_view(name.get_string())));
-  return names.empty() ? std::vector{text_at(change, "node")} : names;
+  const std::vector<std::string> names = texts_member(change, "machines");
+  return names.empty() ? std::vector{text_member(change, "node")} : names;
 }
 
 void show(ProgressBar& bar, const boost::json::object& change) {
@@ -75,17 +61,10 @@ void show(ProgressBar& bar, const boost::json::object& change) {
   bar.show(static_cast<double>(total - moving) / static_cast<double>(total), describe_change(change));
 }
 
-Result<boost::json::object> status_of_cluster(const std::string& data) {
-  TRY(const auto answers, ask_status(data));
-  const boost::json::object* fresh = freshest(answers);
-  if (!fresh) return fail(ErrorCode::unavailable, "no node answers: start the cluster with asterism up");
-  return *fresh;
-}
-
 /// Whether that change of that node is under way. `what`: add, replace, decommission or remove.
 bool shows_change(const boost::json::object& status, std::string_view what, const std::string& node) {
-  return text_at(status, "change.what") == what && has_change_about(status, node) &&
-         !flag_at(status, "change.cancelled");
+  return text_member(status, "change.what") == what && has_change_about(status, node) &&
+         !flag_member(status, "change.cancelled");
 }
 
 /// Takes the answer to a request for a change. A node can die after it has begun the change, and the next node that is
@@ -112,13 +91,12 @@ class LastingReason {
 
 bool has_member_down(const std::string& data) {
   const boost::json::object status = status_of_cluster(data).value_or(boost::json::object());
-  return std::ranges::any_of(array_member(status, "nodes"), [](const boost::json::value& node) {
-    return node.is_object() && !flag_at(node.get_object(), "up");
-  });
+  const auto is_down = [](const boost::json::object& node) { return !flag_member(node, "up"); };
+  return std::ranges::any_of(objects_in(status, "nodes"), is_down);
 }
 
 bool has_side_out(const std::string& data) {
-  return text_at(status_of_cluster(data).value_or(boost::json::object()), "datacenters.stretch") == "out";
+  return text_member(status_of_cluster(data).value_or(boost::json::object()), "datacenters.stretch") == "out";
 }
 
 /// Until the metadata has its voters and every service its replicas, which follow the end of a change. What another
@@ -140,10 +118,10 @@ Status wait_for_replicas(const MemberCommandOptions& options) {
     if (!problems) return std::nullopt;
     uint64_t missing = 0;
     std::string words;
-    for (const boost::json::value& warning : array_member(*problems, "warnings")) {
-      if (!warning.is_object() || count_at(warning.get_object(), "missing") == 0) continue;
-      missing += count_at(warning.get_object(), "missing");
-      words += (words.empty() ? "" : "; ") + text_at(warning.get_object(), "what");
+    for (const boost::json::object& warning : objects_in(*problems, "warnings")) {
+      if (count_at(warning, "missing") == 0) continue;
+      missing += count_at(warning, "missing");
+      words += (words.empty() ? "" : "; ") + text_member(warning, "what");
     }
     if (missing == 0) return Status();
     if (missing < std::exchange(least, std::min(least, missing))) progressed = core.clock().now();
@@ -192,9 +170,9 @@ Status wait_for(const MemberCommandOptions& options, Watched& watched) {
       return Status();
     }
     watched.shards = std::max(watched.shards, count_at(*change, "shards"));
-    watched.cancelled |= flag_at(*change, "cancelled");
+    watched.cancelled |= flag_member(*change, "cancelled");
     show(bar, *change);
-    reason.note(text_at(*change, "waits_for"));
+    reason.note(text_member(*change, "waits_for"));
     return std::nullopt;
   });
   return outcome.value_or(fail(ErrorCode::timeout, "the change has not ended"));
@@ -255,10 +233,10 @@ Status give_up(const MemberCommandOptions& options, const std::vector<std::strin
 /// Lets another change that is under way end without the dead node: it might wait for it for ever.
 Status end_other_change(const MemberCommandOptions& options) {
   TRY(const boost::json::object status, status_of_cluster(options.data));
-  Watched other{text_at(status, "change.node")};
+  Watched other{text_member(status, "change.node")};
   if (other.name.empty()) return {};
-  const bool is_own = text_at(status, "change.replaces") == options.name ||
-                      (other.name == options.name && text_at(status, "change.what") == "remove");
+  const bool is_own = text_member(status, "change.replaces") == options.name ||
+                      (other.name == options.name && text_member(status, "change.what") == "remove");
   if (is_own && !options.lose_data) return {};
   TRY_STATUS(give_up(options, {options.name}));
   TRY_STATUS(give_up(options, options.also_dead));
@@ -346,7 +324,7 @@ Status check_one_machine(const MemberCommandOptions& options) {
 /// The machine of this folder whose join, or replacement of that member, an earlier command has begun.
 std::optional<NodeConfig> find_begun(const boost::json::object& status, const std::vector<NodeConfig>& nodes,
                                      const std::string& replaced) {
-  if (text_at(status, "change.replaces") != replaced) return std::nullopt;
+  if (text_member(status, "change.replaces") != replaced) return std::nullopt;
   for (const NodeConfig& node : nodes)
     if (shows_change(status, replaced.empty() ? "add" : "replace", node.name) && !is_member(status, node.name))
       return node;
@@ -381,7 +359,7 @@ Status join_node(const MemberCommandOptions& options) {
   if (!running_process(config)) {
     auto launched = launch_and_wait(config);
     const auto now = status_of_cluster(options.data);
-    const bool cancelled = now && (has_change_about(*now, config.name) ? flag_at(*now, "change.cancelled")
+    const bool cancelled = now && (has_change_about(*now, config.name) ? flag_member(*now, "change.cancelled")
                                                                        : !is_member(*now, config.name));
     if (!launched && !cancelled)
       return fail(launched.error().code, "{}\n  Try again, or turn the change back with asterism node cancel {}",
@@ -441,12 +419,11 @@ std::optional<std::vector<std::string>> only_copies_of(const MemberCommandOption
     const auto problems = ask_problems(ask_status(options.data).value_or(std::vector<NodeAnswer>()));
     if (!problems) return std::nullopt;
     found.clear();
-    for (const boost::json::value& each : array_member(*problems, "obstacles")) {
-      const boost::json::object* obstacle = each.if_object();
-      if (obstacle == nullptr || text_member(*obstacle, "node") != options.name) continue;
+    for (const boost::json::object& obstacle : objects_in(*problems, "obstacles")) {
+      if (text_member(obstacle, "node") != options.name) continue;
       // A node that does not answer, or is incomplete, may not have told everything.
-      if (text_member(*obstacle, "kind") != "only_copy") return std::nullopt;
-      found.push_back(text_member(*obstacle, "what"));
+      if (text_member(obstacle, "kind") != "only_copy") return std::nullopt;
+      found.push_back(text_member(obstacle, "what"));
     }
     return Status();
   });
@@ -579,21 +556,22 @@ Result<ChangeEnd> wait_for_change(const std::string& data, const std::string& na
 
 std::string describe_change(const boost::json::object& change) {
   const std::vector<std::string> machines = machines_in(change);
-  const std::string name = fmt::to_string(fmt::join(machines, ", ")), what = text_at(change, "what");
+  const std::string name = fmt::to_string(fmt::join(machines, ", ")), what = text_member(change, "what");
   const bool is_one = machines.size() == 1;
-  const char* joins =
-      flag_at(change, "adds_cores") ? (is_one ? " gets more cores" : " get more cores") : (is_one ? " joins" : " join");
-  const bool back = flag_at(change, "cancelled");
+  const char* joins = flag_member(change, "adds_cores") ? (is_one ? " gets more cores" : " get more cores")
+                                                        : (is_one ? " joins" : " join");
+  const bool back = flag_member(change, "cancelled");
   std::string words = what == "decommission" ? name + " leaves"
                       : what == "remove"     ? name + ", which is dead, is removed"
                       : what == "rebalance"  ? name + " gets other tokens"
-                      : what == "replace" ? fmt::format("{} takes the place of {}", name, text_at(change, "replaces"))
-                                          : name + joins;
+                      : what == "replace"
+                          ? fmt::format("{} takes the place of {}", name, text_member(change, "replaces"))
+                          : name + joins;
   if (back) words = name + (is_one ? " goes back to what it was" : " go back to what they were");
   const uint64_t moving = count_at(change, "moving");
   words += moving == 0 ? ": all shards are where they should be"
                        : fmt::format(": {} of {} still move", moving, plural(count_at(change, "shards"), "shard"));
-  if (const std::string waits = text_at(change, "waits_for"); !waits.empty()) return words + "; waiting: " + waits;
+  if (const std::string waits = text_member(change, "waits_for"); !waits.empty()) return words + "; waiting: " + waits;
   if (moving == 0) return words;
   const boost::json::value* rate = change.if_contains("moved_mib_s");
   const uint64_t most = count_at(change, "mib_per_second");

@@ -31,10 +31,7 @@ struct MachineBalance {
   double share = 0, share_after = 0, load_share = 0, load_share_after = 0, tokens_moved = 0;
 };
 
-int64_t applied_index_of(const NodeAnswer& answer) {
-  const boost::json::value* applied = answer.status ? find_member(*answer.status, "metadata.applied") : nullptr;
-  return applied && applied->is_int64() ? applied->get_int64() : 0;
-}
+int64_t applied_index_of(const NodeAnswer& answer) { return integer_member(answer.told(), "metadata.applied"); }
 
 /// The response to GET /balance, from the freshest node: another may still have the ring from before the last step.
 Result<boost::json::object> look(const std::string& data) {
@@ -59,9 +56,7 @@ Result<std::string> under_way(const std::string& data) {
 
 std::vector<MachineBalance> machines_of(const boost::json::object& seen) {
   std::vector<MachineBalance> machines;
-  for (const boost::json::value& value : array_member(seen, "nodes")) {
-    if (!value.is_object()) continue;
-    const boost::json::object& node = value.get_object();
+  for (const boost::json::object& node : objects_in(seen, "nodes")) {
     const std::string name = text_member(node, "machine_name");
     auto machine = std::ranges::find(machines, name, &MachineBalance::name);
     if (machine == machines.end()) machine = machines.insert(machine, {.name = name});

@@ -16,17 +16,14 @@ struct RecoverOptions {
 
 Result<boost::json::object> ask_to_recover(const RecoverOptions& options) {
   TRY(const std::vector<NodeAnswer> answers, ask_status(options.data));
-  const boost::json::object* fresh = freshest(answers);
+  const NodeAnswer* fresh = freshest_answer(answers);
+  if (fresh == nullptr) return fail(ErrorCode::unavailable, "no node answers: start the cluster with asterism up");
   const std::string body = boost::json::serialize(boost::json::object{{"lose_data", options.lose_data}});
-  for (const NodeAnswer& answer : answers) {
-    if (!answer.status || &*answer.status != fresh) continue;
-    TRY(boost::json::object said, post_to_node(answer.config, "/recover", 60s, body));
-    // Data with a replica on a node that is down is not listed.
-    if (array_member(said, "groups").empty() && !reaches_majority(*fresh))
-      return fail(ErrorCode::unavailable, "{}", without_majority);
-    return said;
-  }
-  return fail(ErrorCode::unavailable, "no node answers: start the cluster with asterism up");
+  TRY(boost::json::object said, post_to_node(fresh->config, "/recover", 60s, body));
+  // Data with a replica on a node that is down is not listed.
+  if (array_member(said, "groups").empty() && !reaches_majority(*fresh->status))
+    return fail(ErrorCode::unavailable, "{}", without_majority);
+  return said;
 }
 
 Status run_recover(const RecoverOptions& options) {
@@ -35,12 +32,10 @@ Status run_recover(const RecoverOptions& options) {
   if (options.json) {
     print_line(boost::json::serialize(boost::json::object{{"recovered", options.lose_data}, {"groups", groups}}));
   } else {
-    for (const boost::json::value& group : groups) {
-      if (!group.is_object()) continue;
+    for (const boost::json::object& group : objects_in(answer, "groups")) {
       // The rest of the text names this command.
-      const std::string what = text_member(group.get_object(), "what");
-      print_line(
-          fmt::format("  {}: {}", text_member(group.get_object(), "service"), what.substr(0, what.rfind(". To "))));
+      const std::string what = text_member(group, "what");
+      print_line(fmt::format("  {}: {}", text_member(group, "service"), what.substr(0, what.rfind(". To "))));
     }
     if (groups.empty()) print_line("nothing needs to be recovered");
     if (!groups.empty() && options.lose_data) print_line("each of these goes on");

@@ -18,24 +18,15 @@ struct RescueOptions {
   bool json = false, yes = false;
 };
 
-std::vector<std::string> texts_in(const boost::json::object& object, std::string_view list) {
-  std::vector<std::string> texts;
-  for (const boost::json::value& text : array_member(object, list))
-    if (text.is_string()) texts.push_back(printable(std::string_view(text.get_string())));
-  return texts;
-}
-
 std::string machines_named(const boost::json::object& plan, std::string_view list) {
-  return fmt::to_string(fmt::join(texts_in(plan, list), ", "));
+  return fmt::to_string(fmt::join(texts_member(plan, list), ", "));
 }
 
 bool is_witness_answer(const NodeAnswer& answer) { return answer.config.place.is_witness; }
 
 Result<NodeConfig> choose_survivor(std::vector<NodeAnswer> answers) {
   if (answers.size() > 1) std::erase_if(answers, is_witness_answer);
-  const boost::json::object* fresh = freshest(answers);
-  for (const NodeAnswer& answer : answers)
-    if (answer.status && &*answer.status == fresh) return answer.config;
+  if (const NodeAnswer* fresh = freshest_answer(answers)) return fresh->config;
   return fail(ErrorCode::unavailable,
               "no member answers. Start each machine that is left with asterism node start {}, which needs no "
               "majority, and run this again",
@@ -44,7 +35,7 @@ Result<NodeConfig> choose_survivor(std::vector<NodeAnswer> answers) {
 
 /// The machines of the folder that the plan gives up.
 std::vector<NodeConfig> gone_in_folder(const std::vector<NodeAnswer>& answers, const boost::json::object& plan) {
-  const std::vector<std::string> gone = texts_in(plan, "gone");
+  const std::vector<std::string> gone = texts_member(plan, "gone");
   std::vector<NodeConfig> nodes;
   for (const NodeAnswer& answer : answers)
     if (!is_remote(answer.config) && std::ranges::count(gone, answer.config.name) > 0) nodes.push_back(answer.config);
@@ -65,10 +56,9 @@ void print_rescue_plan(const boost::json::object& plan) {
   print_line(fmt::format("left: {}", machines_named(plan, "stay")));
   print_line(fmt::format("gone: {}", machines_named(plan, "gone")));
   print_line("\n" + dim(fmt::format("  {:<14}{}", "service", "may be missing")));
-  for (const boost::json::value& service : array_member(plan, "services")) {
-    if (!service.is_object()) continue;
-    std::string name = text_member(service.get_object(), "service");
-    std::vector<std::string> texts = texts_in(service.get_object(), "may_be_missing");
+  for (const boost::json::object& service : objects_in(plan, "services")) {
+    std::string name = text_member(service, "service");
+    std::vector<std::string> texts = texts_member(service, "may_be_missing");
     if (texts.empty()) texts.emplace_back("nothing");
     for (const std::string& text : texts) print_line(fmt::format("  {:<14}{}", std::exchange(name, ""), text));
   }
@@ -106,7 +96,7 @@ Status wait_for_rescue(const RescueOptions& options, const boost::json::object& 
   TRY(const std::vector<NodeAnswer> after, ask_status(options.data));
   const boost::json::object* status = freshest(after);
   const auto is_still_member = [&](const std::string& name) { return is_member(*status, name); };
-  if (status == nullptr || std::ranges::any_of(texts_in(plan, "gone"), is_still_member))
+  if (status == nullptr || std::ranges::any_of(texts_member(plan, "gone"), is_still_member))
     return fail(ErrorCode::closed, "the rescue was interrupted. Run this again, and it goes on");
   // `up` and `node add` would otherwise count them.
   for (const NodeConfig& node : gone_in_folder(after, plan)) TRY_STATUS(retire_node(node));

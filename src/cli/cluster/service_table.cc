@@ -28,12 +28,6 @@ constexpr RateField rate_fields[] = {
 };
 constexpr size_t rate_width = 7, leaderless_width = 12, slow_requests_max = 5;
 
-/// Null if the member is missing or no object.
-const boost::json::object* object_at(const boost::json::object* in, std::string_view path) {
-  const boost::json::value* found = in != nullptr ? find_member(*in, path) : nullptr;
-  return found != nullptr ? found->if_object() : nullptr;
-}
-
 std::string service_line(const ServiceRow& row, size_t name_width) {
   std::string line = fmt::format("{:<{}}", row.name, name_width);
   for (const RateField& field : rate_fields) {
@@ -54,11 +48,8 @@ std::string service_line(const ServiceRow& row, size_t name_width) {
 
 TrafficRates TrafficRates::from(const boost::json::object& told) {
   TrafficRates rates;
-  for (const RateField& field : rate_fields)
-    if (const boost::json::value* value = told.if_contains(field.key); value != nullptr && value->is_number())
-      rates.*field.value = value->to_number<double>();
-  if (const boost::json::value* loop = told.if_contains("loop_percent"); loop != nullptr && loop->is_number())
-    rates.loop_percent = loop->to_number<double>();
+  for (const RateField& field : rate_fields) rates.*field.value = real_member(told, field.key);
+  rates.loop_percent = real_member(told, "loop_percent");
   return rates;
 }
 
@@ -79,27 +70,26 @@ boost::json::object TrafficRates::json() const {
 }
 
 std::optional<TrafficRates> traffic_of(const NodeAnswer& answer) {
-  const boost::json::object* told = answer.status ? object_at(&*answer.status, "load.traffic") : nullptr;
-  if (told == nullptr) return std::nullopt;
-  return TrafficRates::from(*told);
+  if (find_member(answer.told(), "load.traffic") == nullptr) return std::nullopt;
+  return TrafficRates::from(object_member(answer.told(), "load.traffic"));
 }
 
 std::vector<ServiceRow> service_rows(const std::vector<NodeAnswer>& answers, const boost::json::object& holdings) {
   std::vector<ServiceRow> rows;
   for (const NodeAnswer& answer : answers) {
-    const boost::json::object* services = answer.status ? object_at(&*answer.status, "load.services") : nullptr;
-    if (services == nullptr) continue;
-    for (const auto& [key, told] : *services) {
+    for (const auto& [key, told] : object_member(answer.told(), "load.services")) {
       const std::string name = printable(std::string_view(key));
       auto row = std::ranges::find(rows, name, &ServiceRow::name);
       if (row == rows.end()) row = rows.insert(row, {.name = name});
       if (told.is_object()) row->traffic += TrafficRates::from(told.get_object());
     }
   }
-  const boost::json::object* leaderless = object_at(freshest(answers), "leaderless");
+  const boost::json::object* fresh = freshest(answers);
   for (ServiceRow& row : rows) {
-    if (leaderless != nullptr && leaderless->contains(row.name)) row.leaderless = integer_member(*leaderless, row.name);
-    if (const boost::json::object* held = object_at(&holdings, row.name)) row.holdings = *held;
+    const std::string leaderless = "leaderless." + row.name;
+    if (fresh != nullptr && find_member(*fresh, leaderless) != nullptr)
+      row.leaderless = integer_member(*fresh, leaderless);
+    if (holdings.contains(row.name)) row.holdings = object_member(holdings, row.name);
   }
   return rows;
 }
@@ -132,12 +122,9 @@ boost::json::array services_json(const std::vector<ServiceRow>& rows) {
 
 boost::json::array slow_requests(const std::vector<NodeAnswer>& answers) {
   boost::json::array all;
-  for (const NodeAnswer& answer : answers) {
-    const boost::json::value* told = answer.status ? find_member(*answer.status, "load.slow_requests") : nullptr;
-    if (told == nullptr || !told->is_array()) continue;
-    for (const boost::json::value& request : told->get_array())
-      if (request.is_object()) all.emplace_back(request).get_object()["node"] = answer.config.name;
-  }
+  for (const NodeAnswer& answer : answers)
+    for (const boost::json::object& request : objects_in(answer.told(), "load.slow_requests"))
+      all.emplace_back(request).get_object()["node"] = answer.config.name;
   const auto ms = [](const boost::json::value& request) { return integer_member(request.get_object(), "ms"); };
   std::ranges::sort(all, std::greater(), ms);
   all.resize(std::min(all.size(), slow_requests_max));
@@ -158,11 +145,10 @@ std::vector<std::string> slow_request_lines(const boost::json::array& requests) 
 }
 
 std::string holdings_text(const boost::json::object& holdings) {
-  const boost::json::object* counts = object_at(&holdings, "holds");
-  if (counts == nullptr) return {};
+  const boost::json::object& counts = object_member(holdings, "holds");
   std::vector<std::string> parts;
-  for (const auto& count : *counts) {
-    const int64_t number = integer_member(*counts, count.key());
+  for (const auto& count : counts) {
+    const int64_t number = integer_member(counts, count.key());
     std::string things = printable(std::string_view(count.key()));
     std::ranges::replace(things, '_', ' ');
     if (things.ends_with('s')) things.pop_back();

@@ -15,19 +15,11 @@ struct SettingsOptions {
   bool json = false;
 };
 
-Result<boost::json::object> read_settings(const std::string& data) {
-  TRY(const auto answers, ask_status(data));
-  const boost::json::object* fresh = freshest(answers);
-  if (!fresh) return fail(ErrorCode::unavailable, "no node answers: start the cluster with asterism up");
-  const boost::json::value* settings = fresh->if_contains("settings");
-  if (!settings || !settings->is_object()) return fail(ErrorCode::corrupt, "the node's status lacks the settings");
-  return settings->get_object();
-}
-
 Status run_settings(const SettingsOptions& options) {
   if (!options.value.empty())
     TRY_STATUS(post_to_cluster(options.data, "/settings", {{"name", options.name}, {"value", options.value}}));
-  TRY(boost::json::object settings, read_settings(options.data));
+  TRY(const boost::json::object status, status_of_cluster(options.data));
+  boost::json::object settings = object_member(status, "settings");
   if (!options.name.empty() && !settings.contains(options.name))
     return fail(ErrorCode::not_found, "there is no setting '{}'", options.name);
   for (auto it = settings.begin(); it != settings.end();)

@@ -33,14 +33,9 @@ std::optional<uint64_t> resident(const NodeAnswer& answer) {
       if (sum) *sum += resident(further).value_or(0);
     return sum;
   }
-  const boost::json::value* bytes = answer.status ? find_member(*answer.status, "load.resident_bytes") : nullptr;
+  const boost::json::value* bytes = find_member(answer.told(), "load.resident_bytes");
   if (bytes == nullptr || !bytes->is_int64()) return std::nullopt;
   return static_cast<uint64_t>(bytes->get_int64());
-}
-
-/// Empty for a node that does not answer.
-std::string version_of(const NodeAnswer& answer) {
-  return answer.status ? text_member(object_member(*answer.status, "load"), "version") : "";
 }
 
 boost::json::object node_object(const NodeAnswer& answer, const std::vector<NodeAnswer>& answers) {
@@ -74,10 +69,9 @@ boost::json::object node_object(const NodeAnswer& answer, const std::vector<Node
   return node;
 }
 
-void print_problems(const boost::json::array& problems, const std::string& label) {
-  for (const boost::json::value& problem : problems)
-    if (const boost::json::object* fields = problem.if_object())
-      print_line(fmt::format("  {} {}: {}", label, text_member(*fields, "service"), text_member(*fields, "what")));
+void print_problems(const boost::json::object& problems, std::string_view list, const std::string& label) {
+  for (const boost::json::object& problem : objects_in(problems, list))
+    print_line(fmt::format("  {} {}: {}", label, text_member(problem, "service"), text_member(problem, "what")));
 }
 
 void print_further_obstacles(const std::vector<NodeAnswer>& machines, const boost::json::object& problems) {
@@ -128,7 +122,7 @@ std::string memory(std::optional<uint64_t> bytes) { return bytes ? fmt::format("
 void print_least_free_disk(const std::vector<NodeAnswer>& answers) {
   std::optional<std::pair<int64_t, std::string>> least;
   for (const NodeAnswer& answer : answers) {
-    const boost::json::value* free = answer.status ? find_member(*answer.status, "load.free_bytes") : nullptr;
+    const boost::json::value* free = find_member(answer.told(), "load.free_bytes");
     if (free == nullptr || !free->is_int64()) continue;
     const int64_t mib = free->get_int64() >> 20;
     if (!least || mib < least->first) least = {mib, answer.config.name};
@@ -163,8 +157,8 @@ void print_nodes(const std::vector<NodeAnswer>& answers) {
   if (has_cores) rows.back().insert(rows.back().end() - 1, "cores");
   for (const NodeAnswer& answer : answers) {
     const NodeConfig& config = answer.config;
-    const std::string phase = answer.status ? text_member(*answer.status, "state") : "";
-    const std::string version = version_of(answer);
+    const std::string phase = text_member(answer.told(), "state");
+    const std::string version = text_member(answer.told(), "load.version");
     rows.push_back({config.name, phase == "rebuilding" ? phase : state_word(answer, answers),
                     config.place.datacenter + (racks ? "/" + config.place.rack : ""),
                     config.place.is_witness ? "-" : config.cql().to_string(), http_url(config),
@@ -201,10 +195,8 @@ void print_table(const std::vector<NodeAnswer>& answers) {
   print_line(fmt::format("  {} {}", dim("feature level"), feature_level(answers, *fresh)));
   std::string shards;
   if (const boost::json::value* total = find_member(*fresh, "shards.total")) shards = boost::json::serialize(*total);
-  const boost::json::value* keyspaces = find_member(*fresh, "shards.keyspaces");
-  if (keyspaces && keyspaces->is_object())
-    for (const auto& [name, count] : keyspaces->get_object())
-      shards += fmt::format("; {} {}", printable({name.data(), name.size()}), boost::json::serialize(count));
+  for (const auto& [name, count] : object_member(*fresh, "shards.keyspaces"))
+    shards += fmt::format("; {} {}", printable({name.data(), name.size()}), boost::json::serialize(count));
   if (!shards.empty()) print_line(fmt::format("  {} {}", dim("shards"), shards));
   print_least_free_disk(answers);
   if (const boost::json::value* backup = fresh->if_contains("backup"); backup && backup->is_object())
@@ -276,7 +268,7 @@ std::optional<std::string> clock_warning(const std::vector<NodeAnswer>& answers,
   constexpr Duration skew_max = 1s;
   std::map<int64_t, std::string> by_clock_us;
   for (const NodeAnswer& answer : answers) {
-    const boost::json::value* clock = answer.status ? find_member(*answer.status, "load.clock_us") : nullptr;
+    const boost::json::value* clock = find_member(answer.told(), "load.clock_us");
     if (clock != nullptr && clock->is_int64()) by_clock_us[clock->get_int64()] = answer.config.name;
   }
   if (by_clock_us.empty()) return std::nullopt;
@@ -295,14 +287,11 @@ std::optional<std::string> clock_warning(const std::vector<NodeAnswer>& answers,
 
 /// Such a node still leads its share of the service's data, which clients that ask the leader then cannot reach.
 std::vector<std::string> unserved_ports(const NodeAnswer& answer) {
-  const boost::json::value* listed = answer.status ? find_member(*answer.status, "load.unserved") : nullptr;
   std::vector<std::string> warnings;
-  if (listed == nullptr || !listed->is_array()) return warnings;
-  for (const boost::json::value& each : listed->get_array())
-    if (each.is_string())
-      warnings.push_back(
-          fmt::format("on {}, {}. They may miss its share of the data: free the port, and restart the node",
-                      answer.config.name, printable(std::string_view(each.get_string()))));
+  for (const std::string& why : texts_member(answer.told(), "load.unserved"))
+    warnings.push_back(
+        fmt::format("on {}, {}. They may miss its share of the data: free the port, and restart the node",
+                    answer.config.name, why));
   return warnings;
 }
 
@@ -365,9 +354,9 @@ int run_status(const StatusOptions& options) {
     print_last_complaints(*answers);
     print_help_for_dead(machines);
     print_further_obstacles(machines, problems);
-    print_problems(array_member(problems, "hot"), coloured("hot", Colour::yellow));
-    print_problems(array_member(problems, "warnings"), coloured("warning", Colour::yellow));
-    print_problems(array_member(problems, "errors"), coloured("error", Colour::red));
+    print_problems(problems, "hot", coloured("hot", Colour::yellow));
+    print_problems(problems, "warnings", coloured("warning", Colour::yellow));
+    print_problems(problems, "errors", coloured("error", Colour::red));
   }
   return array_member(problems, "errors").empty() ? 0 : 1;
 }

@@ -24,11 +24,10 @@ std::vector<std::string> further_obstacles(std::string_view kind, const boost::j
                                            const std::set<std::string>& left_out) {
   std::vector<std::string> warnings, found;
   add_findings(array_member(problems, "warnings"), warnings);
-  for (const boost::json::value& each : array_member(problems, "obstacles")) {
-    const boost::json::object* obstacle = each.if_object();
-    if (obstacle == nullptr || text_member(*obstacle, "kind") != kind) continue;
-    std::string what = text_member(*obstacle, "what");
-    const bool is_told = left_out.contains(text_member(*obstacle, "node")) || std::ranges::count(warnings, what) > 0;
+  for (const boost::json::object& obstacle : objects_in(problems, "obstacles")) {
+    if (text_member(obstacle, "kind") != kind) continue;
+    std::string what = text_member(obstacle, "what");
+    const bool is_told = left_out.contains(text_member(obstacle, "node")) || std::ranges::count(warnings, what) > 0;
     if (!is_told) found.push_back(std::move(what));
   }
   return found;

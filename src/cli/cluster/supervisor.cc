@@ -19,6 +19,7 @@
 #include "front/command/node_tls.h"
 #include "front/command/output.h"
 #include "front/http/http_client.h"
+#include "front/http/json_members.h"
 
 namespace asterism {
 
@@ -250,14 +251,8 @@ void Supervisor::announce_up(Node& node) {
 // Questions of the nodes.
 
 void Supervisor::answer(const std::string& question, LineReply reply) {
-  boost::json::error_code bad;
-  const boost::json::value value = boost::json::parse(question, bad);
-  const boost::json::object* object = bad ? nullptr : value.if_object();
-  const auto text = [&](const char* name) -> std::string {
-    const boost::json::value* member = object ? object->if_contains(name) : nullptr;
-    return member && member->is_string() ? std::string(member->get_string()) : std::string();
-  };
-  const std::string action = text("action"), name = text("node");
+  const boost::json::object asked = parse_json_object(question).value_or(boost::json::object());
+  const std::string action = exact_text_member(asked, "action"), name = exact_text_member(asked, "node");
   if (stopping_) return reply(error_line("the cluster stops"));
   if (action == "list") return reply(list());
   if (action == "services-off") {

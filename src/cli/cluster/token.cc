@@ -126,15 +126,11 @@ Status list_tokens(const TokenOptions& options) {
     print_line(boost::json::serialize(answer));
     return {};
   }
-  const boost::json::value* tokens = answer.if_contains("tokens");
-  if (!tokens || !tokens->is_array()) return fail(ErrorCode::corrupt, "the node gave no list");
   print_line(dim(fmt::format("  {:18}{:14}{:11}{}", "token", "expires in", "uses left", "used by")));
-  for (const boost::json::value& value : tokens->get_array()) {
-    if (!value.is_object()) continue;
-    const boost::json::object& token = value.get_object();
+  for (const boost::json::object& token : objects_in(answer, "tokens")) {
     std::string machines;
-    for (const boost::json::value& machine : array_member(token, "used_by"))
-      if (machine.is_object()) machines += (machines.empty() ? "" : ", ") + text_member(machine.get_object(), "name");
+    for (const boost::json::object& machine : objects_in(token, "used_by"))
+      machines += (machines.empty() ? "" : ", ") + text_member(machine, "name");
     print_line(fmt::format("  {:18}{:14}{:<11}{}", text_member(token, "id"),
                            fmt::format("{} s", integer_member(token, "expires_in_s")),
                            integer_member(token, "uses_left"), machines.empty() ? "-" : machines));

@@ -158,8 +158,7 @@ void TopView::take(const std::vector<NodeAnswer>& answers, Instant now) {
   history_.emplace_back(now, requests);
   while (now - history_.front().first > history_time) history_.pop_front();
   cluster_ = answers.empty() ? std::string() : answers.front().config.cluster_name;
-  const boost::json::value* leader = fresh ? find_member(*fresh, "metadata.leader") : nullptr;
-  leader_ = leader && leader->is_string() ? printable(std::string_view(leader->get_string())) : std::string();
+  leader_ = fresh ? text_member(*fresh, "metadata.leader") : "";
   shards_.reset();
   if (auto total = fresh ? number_at(*fresh, "shards.total") : std::nullopt; total && *total >= 0 && *total < 1e15)
     shards_ = static_cast<uint64_t>(*total);

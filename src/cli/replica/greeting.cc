@@ -36,10 +36,9 @@ MemberConfig member_of_json(const boost::json::object& object) {
                     .is_witness = flag_member(object, "witness")}};
 }
 
-std::vector<MemberConfig> members_of_json(const boost::json::array& list) {
+std::vector<MemberConfig> members_of_json(const JsonObjects& list) {
   std::vector<MemberConfig> members;
-  for (const boost::json::value& each : list)
-    if (each.is_object()) members.push_back(member_of_json(each.get_object()));
+  for (const boost::json::object& member : list) members.push_back(member_of_json(member));
   return members;
 }
 
@@ -108,11 +107,10 @@ Result<Greeting> parse_greeting(std::string_view json) {
   Greeting greeting;
   greeting.sender = member_of_json(sender->get_object());
   greeting.http_port = static_cast<uint16_t>(integer_member(object, "http"));
-  for (const boost::json::value& peer : array_member(object, "peers"))
-    if (peer.is_string()) greeting.peers.emplace_back(peer.get_string());
+  greeting.peers = strings_member(object, "peers");
   greeting.cluster_name = text_member(object, "cluster");
-  greeting.founders = members_of_json(array_member(object, "founders"));
-  greeting.members = members_of_json(array_member(object, "members"));
+  greeting.founders = members_of_json(objects_in(object, "founders"));
+  greeting.members = members_of_json(objects_in(object, "members"));
   greeting.has_served = flag_member(object, "has_served");
   return greeting;
 }

@@ -2,6 +2,7 @@
 
 #include <boost/json.hpp>
 
+#include "engine/base/contains.h"
 #include "front/command/node_tls.h"
 #include "front/command/output.h"
 #include "front/command/run_task.h"
@@ -41,19 +42,13 @@ void show_proof(const NodeConfig& config, HttpCall& call) {
   std::ranges::move(headers_for(config), std::back_inserter(call.headers));
 }
 
+const boost::json::object nothing_told;
+
 Result<boost::json::object> unanswered() { return fail(ErrorCode::timeout, "it did not answer in time"); }
 
 Result<boost::json::object> ask_freshest(const std::vector<NodeAnswer>& answers, const char* target, Duration limit) {
-  const boost::json::object* fresh = freshest(answers);
-  for (const NodeAnswer& answer : answers)
-    if (answer.status && &*answer.status == fresh) return ask_node(answer.config, {.target = target, .limit = limit});
-  return unanswered();
-}
-
-bool has_member_named(const boost::json::array& members, const std::string& name) {
-  return std::ranges::any_of(members, [&](const boost::json::value& member) {
-    return member.is_object() && text_member(member.get_object(), "name") == name;
-  });
+  const NodeAnswer* fresh = freshest_answer(answers);
+  return fresh ? ask_node(fresh->config, {.target = target, .limit = limit}) : unanswered();
 }
 
 }  // namespace
@@ -68,6 +63,8 @@ HttpHeaders proof_headers(const NodeConfig& config) {
 HttpHeaders headers_for(const NodeConfig& config) {
   return config.authentication ? proof_headers(config) : HttpHeaders();
 }
+
+const boost::json::object& NodeAnswer::told() const { return status ? *status : nothing_told; }
 
 StatusQuestion::StatusQuestion(RealCore& core, std::vector<NodeConfig> configs) : tasks_(core.executor()) {
   for (NodeConfig& config : configs) answers_.push_back({config, running_process(config), unanswered()});
@@ -109,7 +106,7 @@ Status post_to_cluster(const std::string& data, const std::string& target, const
   Status last = fail(ErrorCode::unavailable, "no node answers: start the cluster with asterism up");
   for (const NodeAnswer& answer : answers) {
     // A node can be rebuilding until a dead one is removed.
-    const std::string state = answer.status ? text_member(*answer.status, "state") : "";
+    const std::string state = text_member(answer.told(), "state");
     if (state != "serving" && state != "rebuilding") continue;
     auto done = post_to_node(answer.config, target, decide_limit, boost::json::serialize(body));
     if (done) return {};
@@ -124,30 +121,21 @@ std::optional<boost::json::object> change_under_way(const std::vector<NodeAnswer
   const boost::json::value* change = fresh ? fresh->if_contains("change") : nullptr;
   if (!change || !change->is_object()) return std::nullopt;
   double rate = 0;
-  for (const NodeAnswer& answer : answers) {
-    const boost::json::value* own = answer.status ? find_member(*answer.status, "load.move_mib_s") : nullptr;
-    if (own && own->is_number()) rate += own->to_number<double>();
-  }
+  for (const NodeAnswer& answer : answers) rate += real_member(answer.told(), "load.move_mib_s");
   boost::json::object out = change->get_object();
   out["moved_mib_s"] = rate;
   return out;
 }
 
 static bool has_just_started(const boost::json::object& status) {
-  const boost::json::value* uptime = status.if_contains("uptime_s");
-  return uptime != nullptr && uptime->is_number() && uptime->to_number<double>() <= start_seconds;
+  return status.contains("uptime_s") && real_member(status, "uptime_s") <= start_seconds;
 }
 
-static bool serves(const NodeAnswer& answer) {
-  return answer.status && text_member(*answer.status, "state") == "serving";
-}
+static bool serves(const NodeAnswer& answer) { return text_member(answer.told(), "state") == "serving"; }
 
 static bool calls_down(const NodeAnswer& judge, const NodeAnswer& judged) {
-  return serves(judge) &&
-         std::ranges::any_of(array_member(*judge.status, "nodes"), [&](const boost::json::value& node) {
-           const boost::json::value* up = node.is_object() ? node.get_object().if_contains("up") : nullptr;
-           return up && *up == false && text_member(node.get_object(), "name") == judged.config.name;
-         });
+  const boost::json::object& member = listed_member(judge.told(), judged.config.name);
+  return serves(judge) && member.contains("up") && !flag_member(member, "up");
 }
 
 /// Whether another node that serves still takes it for down, though it has just been started. Later that is no matter
@@ -191,47 +179,36 @@ std::vector<std::string> broken_links(const std::vector<NodeAnswer>& answers) {
   return links;
 }
 
-bool reaches_majority(const boost::json::object& status) {
-  const boost::json::value* majority = find_member(status, "metadata.majority");
-  return majority != nullptr && *majority == true;
-}
+bool reaches_majority(const boost::json::object& status) { return flag_member(status, "metadata.majority"); }
 
 /// Whether its process runs and talks to the other nodes, and does not listen for HTTP yet.
 static bool waits_for_metadata(const NodeAnswer& answer, const boost::json::object* fresh) {
   if (!answer.process || fresh == nullptr || answer.status.error().code == ErrorCode::timeout) return false;
-  return std::ranges::any_of(array_member(*fresh, "nodes"), [&](const boost::json::value& node) {
-    const boost::json::value* up = node.is_object() ? node.get_object().if_contains("up") : nullptr;
-    return up && *up == true && text_member(node.get_object(), "name") == answer.config.name;
-  });
-}
-
-static bool has_name(const boost::json::object& change, std::string_view list, const std::string& name) {
-  const auto is_it = [&](const boost::json::value& each) { return each.is_string() && each.get_string() == name; };
-  return std::ranges::any_of(array_member(change, list), is_it);
+  return flag_member(listed_member(*fresh, answer.config.name), "up");
 }
 
 static bool is_subject(const boost::json::object& change, const std::string& name) {
-  return text_member(change, "node") == name || has_name(change, "nodes", name);
+  return text_member(change, "node") == name || contains(strings_member(change, "nodes"), name);
 }
 
 bool is_about(const boost::json::object& change, const std::string& name) {
-  return is_subject(change, name) || has_name(change, "machines", name);
+  return is_subject(change, name) || contains(strings_member(change, "machines"), name);
+}
+
+const boost::json::object& listed_member(const boost::json::object& status, const std::string& name) {
+  for (const boost::json::object& member : objects_in(status, "nodes"))
+    if (text_member(member, "name") == name) return member;
+  return nothing_told;
 }
 
 bool is_member(const boost::json::object& status, const std::string& name) {
-  return has_member_named(array_member(status, "nodes"), name);
+  return !listed_member(status, name).empty();
 }
 
 /// By its own answer, or else by what the freshest node knows of it.
 static bool steps_aside(const NodeAnswer& answer, const boost::json::object* fresh) {
-  if (answer.status) {
-    const boost::json::value* own = find_member(*answer.status, "load.sick.steps_aside");
-    return own != nullptr && *own == true;
-  }
-  return fresh != nullptr && std::ranges::any_of(array_member(*fresh, "nodes"), [&](const boost::json::value& node) {
-           return node.is_object() && node.get_object().contains("steps_aside") &&
-                  text_member(node.get_object(), "name") == answer.config.name;
-         });
+  if (answer.status) return flag_member(*answer.status, "load.sick.steps_aside");
+  return fresh != nullptr && listed_member(*fresh, answer.config.name).contains("steps_aside");
 }
 
 static const char* state_of_node(const NodeAnswer& answer, const std::vector<NodeAnswer>& all) {
@@ -239,10 +216,9 @@ static const char* state_of_node(const NodeAnswer& answer, const std::vector<Nod
   if (!answer.status && steps_aside(answer, fresh)) return "sick";
   if (!answer.status) return answer.up_elsewhere ? "up" : waits_for_metadata(answer, fresh) ? "starting" : "down";
   if (text_member(*answer.status, "state") == "left") return "left";
-  const boost::json::value* change = fresh ? fresh->if_contains("change") : nullptr;
-  if (change && change->is_object() && is_subject(change->get_object(), answer.config.name)) {
-    const boost::json::value* what = find_member(*fresh, "change.what");
-    if (what && *what != "rebalance") return *what == "decommission" || *what == "remove" ? "leaving" : "joining";
+  if (fresh != nullptr && is_subject(object_member(*fresh, "change"), answer.config.name)) {
+    const std::string what = text_member(*fresh, "change.what");
+    if (what != "rebalance") return what == "decommission" || what == "remove" ? "leaving" : "joining";
   }
   for (const char* word : {"draining", "drained", "full"})
     if (text_member(*answer.status, "state") == word) return word;
@@ -273,11 +249,9 @@ Result<boost::json::object> ask_holdings(const std::vector<NodeAnswer>& answers)
 void add_other_members(std::vector<NodeAnswer>& answers) {
   const boost::json::object* fresh = freshest(answers);
   if (fresh == nullptr) return;
-  const boost::json::array members = array_member(*fresh, "nodes");
-  for (const boost::json::value& value : members) {
-    const boost::json::object* member = value.if_object();
-    if (member == nullptr) continue;
-    NodeConfig config = member_config(answers.front().config, *member);
+  const boost::json::object status = *fresh;  // a copy, since the answers grow
+  for (const boost::json::object& member : objects_in(status, "nodes")) {
+    NodeConfig config = member_config(answers.front().config, member);
     if (std::ranges::any_of(answers, [&](const NodeAnswer& known) { return known.config.name == config.name; }))
       continue;
     if (!is_remote(config)) {
@@ -285,12 +259,11 @@ void add_other_members(std::vector<NodeAnswer>& answers) {
       config.data_folder += config.name;
     }
     answers.push_back({std::move(config), std::nullopt, fail(ErrorCode::not_found, "its folder is not on this machine"),
-                       member->contains("up_for_others") || (member->contains("up") && member->at("up") == true)});
+                       member.contains("up_for_others") || flag_member(member, "up")});
   }
   if (!is_server_chosen()) return;
-  std::erase_if(answers, [&](const NodeAnswer& answer) {
-    return !answer.status && !has_member_named(members, answer.config.name);
-  });
+  std::erase_if(answers,
+                [&](const NodeAnswer& answer) { return !answer.status && !is_member(status, answer.config.name); });
   std::ranges::sort(answers, {}, [](const NodeAnswer& answer) { return answer.config.id; });
 }
 
@@ -307,24 +280,41 @@ void add_relayed_status(std::vector<NodeAnswer>& answers) {
   }
 }
 
-const boost::json::object* freshest(const std::vector<NodeAnswer>& answers) {
-  const boost::json::object* best = nullptr;
+const NodeAnswer* freshest_answer(const std::vector<NodeAnswer>& answers) {
+  const NodeAnswer* best = nullptr;
   std::pair<int64_t, bool> best_rank{-1, false};
   for (const NodeAnswer& answer : answers) {
     // A node that left knows no news, and a relayed status has none.
     if (!answer.status || answer.up_elsewhere || text_member(*answer.status, "state") == "left") continue;
-    const boost::json::value* applied = find_member(*answer.status, "metadata.applied");
-    const std::pair rank{applied && applied->is_int64() ? applied->get_int64() : 0, reaches_majority(*answer.status)};
+    const std::pair rank{integer_member(*answer.status, "metadata.applied"), reaches_majority(*answer.status)};
     if (rank > best_rank) {
-      best = &*answer.status;
+      best = &answer;
       best_rank = rank;
     }
   }
   return best;
 }
 
+const boost::json::object* freshest(const std::vector<NodeAnswer>& answers) {
+  const NodeAnswer* answer = freshest_answer(answers);
+  return answer != nullptr ? &*answer->status : nullptr;
+}
+
+Result<boost::json::object> status_of_cluster(const std::string& data) {
+  TRY(const auto answers, ask_status(data));
+  const boost::json::object* fresh = freshest(answers);
+  if (!fresh) return fail(ErrorCode::unavailable, "no node answers: start the cluster with asterism up");
+  return *fresh;
+}
+
 std::string text_member(const boost::json::object& object, std::string_view name) {
   return printable(exact_text_member(object, name));
+}
+
+std::vector<std::string> texts_member(const boost::json::object& object, std::string_view name) {
+  std::vector<std::string> texts = strings_member(object, name);
+  for (std::string& text : texts) text = printable(text);
+  return texts;
 }
 
 }  // namespace asterism

@@ -25,6 +25,9 @@ struct NodeAnswer {
   Result<boost::json::object> status;
   bool up_elsewhere = false;          // see add_other_members()
   std::vector<NodeAnswer> further{};  // see by_machine() in machine_answers.h
+
+  /// The status, which is empty if there is no answer.
+  const boost::json::object& told() const;
 };
 
 /// Asks all these nodes at once for their status, while the core runs.
@@ -97,14 +100,22 @@ bool reaches_majority(const boost::json::object& status);
 /// For each node that answers and calls others down that answer too: "db1 cannot reach db2, db3".
 std::vector<std::string> broken_links(const std::vector<NodeAnswer>& answers);
 
+/// What the status says of the member of that name. Empty if it knows none.
+const boost::json::object& listed_member(const boost::json::object& status, const std::string& name);
 /// Whether the node of this status knows a member of that name.
 bool is_member(const boost::json::object& status, const std::string& name);
 
 /// The status of the node that has applied most of the metadata log, and of those one that reaches a majority; null
 /// where none answers.
 const boost::json::object* freshest(const std::vector<NodeAnswer>& answers);
+/// The answer that has that status; null where none answers.
+const NodeAnswer* freshest_answer(const std::vector<NodeAnswer>& answers);
+/// Asks the cluster's nodes for it. Errors: unavailable where none answers; those of ask_status().
+Result<boost::json::object> status_of_cluster(const std::string& data);
 
 /// exact_text_member(), made printable().
 std::string text_member(const boost::json::object& object, std::string_view name);
+/// strings_member(), made printable().
+std::vector<std::string> texts_member(const boost::json::object& object, std::string_view name);
 
 }  // namespace asterism

@@ -160,10 +160,9 @@ Result<Contexts> read_contexts() {
   const auto file = parse_json_object(text);
   if (!file || integer_member(*file, "format") != contexts_format)
     return fail(ErrorCode::corrupt, "{} is damaged, or of a newer version: correct or delete it", contexts_path());
-  for (const boost::json::value& entry : array_member(*file, "contexts")) {
-    if (!entry.is_object()) continue;
-    Server& server = contexts.saved[text_member(entry.get_object(), "name")];
-    for (const ContextField& field : context_fields) server.*field.value = text_member(entry.get_object(), field.key);
+  for (const boost::json::object& entry : objects_in(*file, "contexts")) {
+    Server& server = contexts.saved[text_member(entry, "name")];
+    for (const ContextField& field : context_fields) server.*field.value = text_member(entry, field.key);
   }
   contexts.current = text_member(*file, "current");
   if (!contexts.saved.contains(contexts.current)) contexts.current.clear();

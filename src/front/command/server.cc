@@ -152,11 +152,10 @@ ServerView view_in_status(const boost::json::object& status, bool has_logins) {
   base.authentication = has_logins;
   base.insecure = true;  // the ports that a member reports are served on its address
   std::vector<NodeConfig> members, further, down;
-  for (const boost::json::value& value : array_member(status, "nodes") | std::views::take(server_members_max)) {
-    const boost::json::object* member = value.if_object();
-    if (member == nullptr) continue;
-    NodeConfig config = member_config(base, *member);
-    const bool is_up = member->contains("up") && member->at("up") == true;
+  const JsonObjects listed = objects_in(status, "nodes");
+  for (const boost::json::object& member : listed | std::views::take(server_members_max)) {
+    NodeConfig config = member_config(base, member);
+    const bool is_up = flag_member(member, "up");
     if (config.name == text_member(status, "name"))
       members.insert(members.begin(), std::move(config));
     else
@@ -282,15 +281,12 @@ NodeConfig member_config(NodeConfig base, const boost::json::object& member) {
   base.place = {text_member(member, "datacenter"), text_member(member, "rack")};
   base.place.machine = NodeId{static_cast<uint32_t>(integer_member(member, "machine"))};
   base.place.is_witness = member.contains("witness");
-  const boost::json::value* ports = member.if_contains("ports");
-  if (ports == nullptr || !ports->is_object()) return base;
-  base.http_port = static_cast<uint16_t>(integer_member(ports->get_object(), "http"));
+  if (!member.contains("ports")) return base;
+  base.http_port = static_cast<uint16_t>(integer_member(member, "ports.http"));
   for (auto& [name, face] : base.faces) {
-    face = {.port = static_cast<uint16_t>(integer_member(ports->get_object(), name))};
-    const boost::json::value* advertised = find_member(member, fmt::format("advertised.{}", name));
-    if (advertised == nullptr || !advertised->is_object()) continue;
-    face.advertised.host = text_member(advertised->get_object(), "host");
-    face.advertised.port = static_cast<uint16_t>(integer_member(advertised->get_object(), "port"));
+    const boost::json::object& advertised = object_member(object_member(member, "advertised"), name);
+    face = {.port = static_cast<uint16_t>(integer_member(object_member(member, "ports"), name))};
+    face.advertised = {text_member(advertised, "host"), static_cast<uint16_t>(integer_member(advertised, "port"))};
   }
   return base;
 }

@@ -1,4 +1,5 @@
 // Reads members of JSON objects. A member that is missing or has another type reads as empty, 0 or false.
+// Where no member has the whole name, "a.b" is the member b of the object a.
 #pragma once
 
 #include <boost/json/object.hpp>
@@ -17,7 +18,10 @@ const boost::json::array& array_member(const boost::json::object& object, std::s
 const boost::json::object& object_member(const boost::json::object& object, std::string_view name);
 /// The strings of an array.
 std::vector<std::string> strings_member(const boost::json::object& object, std::string_view name);
-/// Returns the member at a dotted path such as "a.b", or null.
+using JsonObjects = std::vector<std::reference_wrapper<const boost::json::object>>;
+/// The objects of an array.
+JsonObjects objects_in(const boost::json::object& object, std::string_view name);
+/// Null if it is missing.
 const boost::json::value* find_member(const boost::json::object& object, std::string_view path);
 
 /// None if the text is no JSON, or no object.

@@ -117,10 +117,8 @@ class KuboImport {
     std::set<std::string> present;
     for (const json::value& entry : array_member(ours, "Entries"))
       present.insert(exact_text_member(entry.as_object(), "Name"));
-    for (const json::value& entry : array_member(theirs, "Entries")) {
-      if (!entry.is_object()) continue;
-      const std::string name = exact_text_member(entry.get_object(), "Name"),
-                        cid = text_member(entry.get_object(), "Hash");
+    for (const boost::json::object& entry : objects_in(theirs, "Entries")) {
+      const std::string name = exact_text_member(entry, "Name"), cid = text_member(entry, "Hash");
       const std::string path = "/ipfs-files/" + name;
       if (present.contains(name)) {
         // The comparison reads only the cluster's blocks, and `gc` may have removed those of an earlier run.
@@ -160,9 +158,8 @@ class KuboImport {
     CO_TRY(const json::object ours, co_await client_.last_line({.command = "key/ls"}));
     std::set<std::string> present;
     for (const json::value& key : array_member(ours, "Keys")) present.insert(text_member(key.as_object(), "Id"));
-    for (const json::value& key : array_member(theirs, "Keys")) {
-      if (!key.is_object()) continue;
-      const std::string name = exact_text_member(key.get_object(), "Name"), id = text_member(key.get_object(), "Id");
+    for (const boost::json::object& key : objects_in(theirs, "Keys")) {
+      const std::string name = exact_text_member(key, "Name"), id = text_member(key, "Id");
       bool has_key = present.contains(id);
       if (!has_key) {
         CO_TRY(const Bytes secret, read_key(name));

@@ -60,24 +60,21 @@ void print_instance(const boost::json::object& instance) {
   if (flag_member(instance, "restoring"))
     print_line(as_typed("  A restore has not ended. If asterism restore was interrupted, run it again."));
   DbRows rows{{"node", "role", "sessions", "lag", ""}};
-  for (const boost::json::value& each : array_member(instance, "servers"))
-    if (const boost::json::object* server = each.if_object())
-      rows.push_back({text_member(*server, "node"), text_member(*server, "role"),
-                      std::to_string(integer_member(*server, "sessions")), size_member(*server, "lag_bytes"),
-                      server_remark(*server)});
+  for (const boost::json::object& server : objects_in(instance, "servers"))
+    rows.push_back({text_member(server, "node"), text_member(server, "role"),
+                    std::to_string(integer_member(server, "sessions")), size_member(server, "lag_bytes"),
+                    server_remark(server)});
   print_db_rows(rows);
 }
 
 void print_sharded(const boost::json::object& database) {
   print_line(fmt::format("the shards of {}:", bold(text_member(database, "name"))));
   DbRows rows{{"shard", "keys", "size", "statements/s", "hot key"}};
-  for (const boost::json::value& each : array_member(database, "shards")) {
-    const boost::json::object* shard = each.if_object();
-    if (shard == nullptr) continue;
-    const int64_t percent = integer_member(*shard, "hot_key_percent");
-    rows.push_back({text_member(*shard, "instance"), fmt::format("1/{}", integer_member(*shard, "modulus")),
-                    size_member(*shard, "bytes"), std::to_string(integer_member(*shard, "statements_per_s")),
-                    percent > 0 ? fmt::format("{} ({} %)", text_member(*shard, "hot_key"), percent) : ""});
+  for (const boost::json::object& shard : objects_in(database, "shards")) {
+    const int64_t percent = integer_member(shard, "hot_key_percent");
+    rows.push_back({text_member(shard, "instance"), fmt::format("1/{}", integer_member(shard, "modulus")),
+                    size_member(shard, "bytes"), std::to_string(integer_member(shard, "statements_per_s")),
+                    percent > 0 ? fmt::format("{} ({} %)", text_member(shard, "hot_key"), percent) : ""});
   }
   print_db_rows(rows);
   if (const std::string advice = text_member(database, "advice"); !advice.empty()) print_line("  " + as_typed(advice));
@@ -88,12 +85,10 @@ std::string change_text(const boost::json::object& change) {
 }
 
 void print_db_status(const boost::json::object& answer) {
-  const boost::json::array& instances = array_member(answer, "instances");
+  const JsonObjects instances = objects_in(answer, "instances");
   if (instances.empty()) print_line("PostgreSQL does not run yet: the first login at its port starts it");
-  for (const boost::json::value& each : instances)
-    if (each.is_object()) print_instance(each.get_object());
-  for (const boost::json::value& each : array_member(answer, "sharded"))
-    if (each.is_object()) print_sharded(each.get_object());
+  for (const boost::json::object& instance : instances) print_instance(instance);
+  for (const boost::json::object& each : objects_in(answer, "sharded")) print_sharded(each);
   if (const auto* change = answer.if_contains("change"); change != nullptr && change->is_object())
     print_line(change_text(change->get_object()));
 }
@@ -105,11 +100,10 @@ std::string database_remark(const boost::json::object& database) {
 
 void print_db_list(const boost::json::object& answer) {
   DbRows rows{{"database", "instance", "owner", "size", "sessions", ""}};
-  for (const boost::json::value& each : array_member(answer, "databases"))
-    if (const boost::json::object* database = each.if_object())
-      rows.push_back({text_member(*database, "name"), text_member(*database, "instance"),
-                      text_member(*database, "owner"), size_member(*database, "bytes"),
-                      std::to_string(integer_member(*database, "sessions")), database_remark(*database)});
+  for (const boost::json::object& database : objects_in(answer, "databases"))
+    rows.push_back({text_member(database, "name"), text_member(database, "instance"), text_member(database, "owner"),
+                    size_member(database, "bytes"), std::to_string(integer_member(database, "sessions")),
+                    database_remark(database)});
   print_db_rows(rows);
 }
 
@@ -350,9 +344,9 @@ Result<boost::json::object> find_instance_for_home(const std::string& data, cons
       RouteClient::open(core, data, {.absent = "the nodes serve no databases", .stopped = no_node_runs(data)}));
   TRY(const boost::json::object listed,
       *run_task(core, routes.call({.path = "/databases/status", .repeatable = true})));
-  for (const boost::json::value& instance : array_member(listed, "instances"))
-    if (instance.is_object() && exact_text_member(instance.get_object(), "name") == name)
-      return boost::json::object{{"scope", "databases/"}, {"part", integer_member(instance.get_object(), "number")}};
+  for (const boost::json::object& instance : objects_in(listed, "instances"))
+    if (exact_text_member(instance, "name") == name)
+      return boost::json::object{{"scope", "databases/"}, {"part", integer_member(instance, "number")}};
   return fail(ErrorCode::not_found, "there is no instance {}: see asterism db status", name);
 }
 

@@ -165,11 +165,9 @@ Result<std::vector<NodeConfig>> nodes_with_port(RealCore& core, const std::strin
   TRY(const std::vector<NodeAnswer> answers, ask_status(data));
   const boost::json::object* status = freshest(answers);
   if (status == nullptr) return fail(ErrorCode::unavailable, "{}", no_node_runs(data));
-  for (const boost::json::value& each : array_member(*status, "nodes")) {
-    const boost::json::object* member = each.if_object();
-    const bool has_told_ports = member != nullptr && find_member(*member, "ports.http") != nullptr;
-    if (!has_told_ports || find_member(*member, "ports.postgresql") != nullptr) continue;
-    std::erase_if(service.nodes, [&](const NodeConfig& node) { return node.name == text_member(*member, "name"); });
+  for (const boost::json::object& member : objects_in(*status, "nodes")) {
+    if (find_member(member, "ports.http") == nullptr || find_member(member, "ports.postgresql") != nullptr) continue;
+    std::erase_if(service.nodes, [&](const NodeConfig& node) { return node.name == text_member(member, "name"); });
   }
   if (service.nodes.empty()) return fail(ErrorCode::unavailable, "the nodes {} {}", cluster_place(data), when_off);
   return std::move(service.nodes);

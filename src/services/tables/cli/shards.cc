@@ -121,10 +121,8 @@ Result<Shards> read_pages(const NodeConfig& node, const std::string& keyspace, b
     const uint64_t applied = unsigned_member(answer, "applied");
     changed |= page > 0 && applied != shards.applied;
     shards.applied = applied;
-    for (const boost::json::value& known : array_member(answer, "nodes"))
-      if (known.is_object()) add_node(shards, known.get_object());
-    for (const boost::json::value& shard : array_member(answer, "shards"))
-      if (shard.is_object()) shards.rows.push_back(row_of(shards, shard.get_object()));
+    for (const boost::json::object& known : objects_in(answer, "nodes")) add_node(shards, known);
+    for (const boost::json::object& shard : objects_in(answer, "shards")) shards.rows.push_back(row_of(shards, shard));
     const uint64_t next = unsigned_member(answer, "next");
     if (next == 0) return shards;
     after = std::to_string(next);

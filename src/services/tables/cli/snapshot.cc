@@ -67,9 +67,7 @@ Result<boost::json::object> ask(const SnapshotOptions& options, const char* targ
 
 std::vector<MachinePart> parts_by_machine(const boost::json::object& made) {
   std::vector<MachinePart> parts;
-  for (const boost::json::value& value : array_member(made, "nodes")) {
-    if (!value.is_object()) continue;
-    const boost::json::object& node = value.get_object();
+  for (const boost::json::object& node : objects_in(made, "nodes")) {
     const std::string name = text_member(node, "machine_name");
     auto part = std::ranges::find(parts, name, &MachinePart::name);
     if (part == parts.end()) part = parts.insert(part, {.name = name});
@@ -126,9 +124,7 @@ Status list(const SnapshotOptions& options) {
   }
   print_line(dim(fmt::format("  {:24}{:23}{:>10}   {}", "snapshot", "taken", "bytes", "nodes")));
   std::string notes;
-  for (const boost::json::value& value : array_member(found, "snapshots")) {
-    if (!value.is_object()) continue;
-    const boost::json::object& each = value.get_object();
+  for (const boost::json::object& each : objects_in(found, "snapshots")) {
     const std::string name = text_member(each, "name"), missing = machines_in(found, each, "missing", " and ");
     const int64_t taken_us = integer_member(each, "taken_us");
     std::string nodes = machines_in(found, each, "nodes");

@@ -221,9 +221,7 @@ Task<Result<boost::json::object>> Snapshots::list() {
       down.push_back(cluster_.name_of(asked.node));
       continue;
     }
-    for (const boost::json::value& value : array_member(*asked.answer, "snapshots")) {
-      if (!value.is_object()) continue;
-      const boost::json::object& each = value.get_object();
+    for (const boost::json::object& each : objects_in(*asked.answer, "snapshots")) {
       Found& of = found[exact_text_member(each, "name")];
       if (const std::string error = exact_text_member(each, "error"); !error.empty()) {
         of.error = fmt::format("{}: {}", cluster_.name_of(asked.node), error);
