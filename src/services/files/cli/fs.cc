@@ -19,7 +19,6 @@
 #include "services/files/cli/copy.h"
 #include "services/files/cli/glob.h"
 #include "services/files/cli/operands.h"
-#include "services/files/cli/quota.h"
 #include "services/files/cli/token_file.h"
 #include "services/files/cli/trash.h"
 #include "services/files/hdfs/tokens.h"
@@ -38,6 +37,8 @@ struct FsOptions {
   bool recursive = false, force = false, human = false, itself = false, parents = false, summary = false;
   bool follow = false, skip_trash = false, preserve = false;
   bool only_accessed = false, only_modified = false, no_create = false;
+  bool quota = false, clear = false;
+  std::optional<uint64_t> names_max, bytes_max;
   std::string time;
 };
 
@@ -47,8 +48,8 @@ enum class Globs : uint8_t { none, all, all_but_first, all_but_last };
 
 using Run = Task<Status> (*)(RemoteFiles&, const FsOptions&);
 
-std::string size_words(const FsOptions& options, uint64_t bytes) {
-  return options.human ? size_text(bytes) : std::to_string(bytes);
+std::string size_words(const FsOptions& options, int64_t bytes) {
+  return options.human && bytes >= 0 ? size_text(static_cast<uint64_t>(bytes)) : std::to_string(bytes);
 }
 
 void print_json(const RemoteFile& file) {
@@ -85,8 +86,8 @@ void print_file_line(const FsOptions& options, const RemoteFile& file) {
   const int64_t copies = integer_member(file.status, "replication");
   print_line(fmt::format("{} {:>3} {:<8} {:<8} {:>10} {} {}", rights_of(file),
                          copies == 0 ? "-" : std::to_string(copies), text_member(file.status, "owner"),
-                         text_member(file.status, "group"), size_words(options, file.bytes()), time,
-                         printable(file.path)));
+                         text_member(file.status, "group"), size_words(options, integer_member(file.status, "length")),
+                         time, printable(file.path)));
 }
 
 Task<Status> ls(RemoteFiles& files, const FsOptions& options) {
@@ -163,11 +164,8 @@ Task<Status> append_to_file(RemoteFiles& files, const FsOptions& options) {
 
 Task<Status> checksum(RemoteFiles& files, const FsOptions& options) {
   for (const std::string& path : options.paths) {
-    CO_TRY(const json::object answer, co_await files.call(HttpMethod::get, "GETFILECHECKSUM", path));
-    const json::value* sum = find_member(answer, "FileChecksum");
-    if (sum == nullptr || !sum->is_object()) co_return fail(ErrorCode::corrupt, "the node answered something else");
-    const std::string algorithm = text_member(sum->get_object(), "algorithm");
-    const std::string bytes = text_member(sum->get_object(), "bytes");
+    CO_TRY(const json::object sum, co_await files.ask("GETFILECHECKSUM", path, "FileChecksum"));
+    const std::string algorithm = text_member(sum, "algorithm"), bytes = text_member(sum, "bytes");
     print_line(options.json ? JsonLine().text("path", path).text("algorithm", algorithm).text("checksum", bytes).str()
                             : fmt::format("{}\t{}\t{}", printable(path), algorithm, bytes));
   }
@@ -241,17 +239,13 @@ Task<Status> mkdir(RemoteFiles& files, const FsOptions& options) {
 
 /// Bytes, bytes of all copies, path.
 Task<Status> print_usage(RemoteFiles& files, const FsOptions& options, const RemoteFile& file) {
-  CO_TRY(const json::object answer, co_await files.call(HttpMethod::get, "GETCONTENTSUMMARY", file.path));
-  const json::value* summary = find_member(answer, "ContentSummary");
-  if (summary == nullptr || !summary->is_object())
-    co_return fail(ErrorCode::corrupt, "the node answered something else");
-  const int64_t bytes = integer_member(summary->get_object(), "length");
-  const int64_t stored = integer_member(summary->get_object(), "spaceConsumed");
+  CO_TRY(const json::object summary, co_await files.ask("GETCONTENTSUMMARY", file.path, "ContentSummary"));
+  const int64_t bytes = integer_member(summary, "length"), stored = integer_member(summary, "spaceConsumed");
   if (options.json)
     print_line(JsonLine().text("path", file.path).number("bytes", bytes).number("stored_bytes", stored).str());
   else
-    print_line(fmt::format("{:<12} {:<12} {}", size_words(options, static_cast<uint64_t>(bytes)),
-                           size_words(options, static_cast<uint64_t>(stored)), printable(file.path)));
+    print_line(
+        fmt::format("{:<12} {:<12} {}", size_words(options, bytes), size_words(options, stored), printable(file.path)));
   co_return Status();
 }
 
@@ -264,6 +258,65 @@ Task<Status> du(RemoteFiles& files, const FsOptions& options) {
     }
     CO_TRY(const auto inner, co_await files.list(top.path));
     for (const RemoteFile& file : inner) CO_TRY_STATUS(co_await print_usage(files, options, file));
+  }
+  co_return Status();
+}
+
+/// Limits and what is left, in the columns of `hdfs dfs -count -q`.
+std::string quota_columns(const FsOptions& options, const json::object& found, int64_t names) {
+  const int64_t names_max = integer_member(found, "quota"), bytes_max = integer_member(found, "spaceQuota");
+  const int64_t bytes = integer_member(found, "spaceConsumed");
+  return fmt::format("{:>12} {:>15} {:>15} {:>15}", names_max < 0 ? "none" : std::to_string(names_max),
+                     names_max < 0 ? "inf" : std::to_string(names_max - names),
+                     bytes_max < 0 ? "none" : size_words(options, bytes_max),
+                     bytes_max < 0 ? "inf" : size_words(options, bytes_max - bytes));
+}
+
+Task<Status> count(RemoteFiles& files, const FsOptions& options) {
+  for (const std::string& path : options.paths) {
+    CO_TRY(const json::object found, co_await files.ask("GETCONTENTSUMMARY", path, "ContentSummary"));
+    const int64_t directories = integer_member(found, "directoryCount"), count = integer_member(found, "fileCount");
+    const int64_t bytes = integer_member(found, "length");
+    if (options.json) {
+      JsonLine line;
+      line.text("path", path).number("directories", directories).number("files", count).number("bytes", bytes);
+      line.number("stored_bytes", integer_member(found, "spaceConsumed"));
+      line.number("names_max", integer_member(found, "quota")).number("bytes_max", integer_member(found, "spaceQuota"));
+      print_line(line.str());
+      continue;
+    }
+    const std::string quota = options.quota ? quota_columns(options, found, directories + count) + " " : "";
+    print_line(fmt::format("{}{:>12} {:>12} {:>18} {}", quota, directories, count, size_words(options, bytes),
+                           printable(path)));
+  }
+  co_return Status();
+}
+
+Task<Status> quota(RemoteFiles& files, const FsOptions& options) {
+  if (options.clear && (options.names_max || options.bytes_max))
+    co_return fail(ErrorCode::invalid_argument, "--clear takes both limits away: leave --names and --bytes out");
+  for (const std::string& path : options.paths) {
+    RemoteFiles::Parameters wanted;
+    if (options.names_max) wanted.emplace_back("namespacequota", std::to_string(*options.names_max));
+    if (options.bytes_max) wanted.emplace_back("storagespacequota", std::to_string(*options.bytes_max));
+    if (options.clear) wanted = {{"namespacequota", "-1"}, {"storagespacequota", "-1"}};
+    if (!wanted.empty()) {
+      CO_TRY(std::ignore, co_await files.call(HttpMethod::put, "SETQUOTA", path, std::move(wanted)));
+    }
+    CO_TRY(const json::object found, co_await files.ask("GETQUOTAUSAGE", path, "QuotaUsage"));
+    const int64_t names = integer_member(found, "fileAndDirectoryCount"),
+                  bytes = integer_member(found, "spaceConsumed");
+    const int64_t names_max = integer_member(found, "quota"), bytes_max = integer_member(found, "spaceQuota");
+    if (options.json) {
+      JsonLine line;
+      line.text("path", path).number("names", names).number("names_max", names_max);
+      print_line(line.number("stored_bytes", bytes).number("bytes_max", bytes_max).str());
+      continue;
+    }
+    print_line(fmt::format("{}: {} of {}, {} of {} with all copies", printable(path), names,
+                           names_max < 0 ? "any number of names" : plural(names_max, "name"),
+                           size_words(options, bytes),
+                           bytes_max < 0 ? "any number of bytes" : plural(size_words(options, bytes_max), "byte")));
   }
   co_return Status();
 }
@@ -476,6 +529,20 @@ void add_attribute_changes(FsCommand& commands) {
   touching->add_option("-t,--time", touched->time, "In UTC, such as 20261224:183000; else now");
 }
 
+void add_quotas(FsCommand& commands) {
+  const auto [counting, counted] =
+      commands.add("count", "Count directories, files and bytes", count, "The directories", Globs::all, false);
+  counting->add_flag("-h,--human-readable", counted->human, "Sizes in KiB, MiB and so on");
+  counting->add_flag("-q,--quota", counted->quota, "First the quotas, and what is left of them");
+  const auto [limiting, limited] =
+      commands.add("quota", "Show or set the quotas of directories", quota, "The directories", Globs::all, false);
+  limiting->add_flag("-h,--human-readable", limited->human, "Sizes in KiB, MiB and so on");
+  limiting->add_option("--names", limited->names_max, "So many files and directories, itself included");
+  limiting->add_option("--bytes", limited->bytes_max, "So many bytes, with all copies")
+      ->transform(CLI::AsSizeValue(false));
+  limiting->add_flag("--clear", limited->clear, "Any number of both");
+}
+
 }  // namespace
 
 void add_fs(CLI::App& app, Chosen& chosen) {
@@ -516,7 +583,7 @@ void add_fs(CLI::App& app, Chosen& chosen) {
       ->check(CLI::IsMember({"f", "d"}));
   commands.add("token", "Write a file with which Hadoop's clients log in as --user", token, "The new file",
                Globs::none);
-  add_quota(*fs, chosen);
+  add_quotas(commands);
   add_coding_command(*fs, chosen);
   add_bucket_commands(*fs, chosen);
 }

@@ -130,11 +130,16 @@ Task<Result<json::object>> RemoteFiles::call(HttpMethod method, std::string oper
   co_return std::move(*answer);
 }
 
+Task<Result<json::object>> RemoteFiles::ask(std::string operation, std::string path, std::string member) {
+  CO_TRY(const json::object answer, co_await call(HttpMethod::get, std::move(operation), std::move(path)));
+  const json::value* found = find_member(answer, member);
+  if (found == nullptr || !found->is_object()) co_return fail(ErrorCode::corrupt, "the node answered something else");
+  co_return found->get_object();
+}
+
 Task<Result<RemoteFile>> RemoteFiles::find(std::string path) {
-  CO_TRY(const json::object answer, co_await call(HttpMethod::get, "GETFILESTATUS", path));
-  const json::value* status = find_member(answer, "FileStatus");
-  if (status == nullptr || !status->is_object()) co_return fail(ErrorCode::corrupt, "the node answered something else");
-  co_return RemoteFile{std::move(path), status->get_object()};
+  CO_TRY(json::object status, co_await ask("GETFILESTATUS", path, "FileStatus"));
+  co_return RemoteFile{std::move(path), std::move(status)};
 }
 
 Task<Result<std::vector<RemoteFile>>> RemoteFiles::list(std::string directory) {
@@ -143,7 +148,6 @@ Task<Result<std::vector<RemoteFile>>> RemoteFiles::list(std::string directory) {
   while (true) {
     CO_TRY(const json::object answer,
            co_await call(HttpMethod::get, "LISTSTATUS_BATCH", directory, {{"startAfter", after}}));
-    const json::value* listing = find_member(answer, "DirectoryListing");
     const json::value* statuses = find_member(answer, "DirectoryListing.partialListing.FileStatuses.FileStatus");
     if (statuses == nullptr || !statuses->is_array())
       co_return fail(ErrorCode::corrupt, "the node answered something else");
@@ -153,7 +157,7 @@ Task<Result<std::vector<RemoteFile>>> RemoteFiles::list(std::string directory) {
       files.push_back(
           {after.empty() ? directory : (directory == "/" ? "" : directory) + "/" + after, each.get_object()});
     }
-    if (statuses->get_array().empty() || integer_member(listing->get_object(), "remainingEntries") == 0)
+    if (statuses->get_array().empty() || integer_member(answer, "DirectoryListing.remainingEntries") == 0)
       co_return files;
   }
 }

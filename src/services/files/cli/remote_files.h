@@ -46,6 +46,8 @@ class RemoteFiles {
   /// The operation's response; empty if it has none.
   Task<Result<boost::json::object>> call(HttpMethod method, std::string operation, std::string path,
                                          Parameters parameters = {});
+  /// The object that the response to a GET has under the name `member`.
+  Task<Result<boost::json::object>> ask(std::string operation, std::string path, std::string member);
   Task<Result<RemoteFile>> find(std::string path);
   Task<Result<std::vector<RemoteFile>>> list(std::string directory);
   /// Of everything below, itself included, each directory before what it holds.

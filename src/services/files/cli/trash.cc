@@ -8,9 +8,7 @@ namespace json = boost::json;
 
 Task<Result<std::optional<Trash>>> Trash::find(RemoteFiles& files) {
   CO_TRY(const json::object defaults, co_await files.call(HttpMethod::get, "GETSERVERDEFAULTS", "/"));
-  const json::value* known = find_member(defaults, "FsServerDefaults");
-  if (known == nullptr || !known->is_object() || integer_member(known->get_object(), "trashInterval") == 0)
-    co_return std::nullopt;
+  if (integer_member(defaults, "FsServerDefaults.trashInterval") == 0) co_return std::nullopt;
   CO_TRY(const json::object root, co_await files.call(HttpMethod::get, "GETTRASHROOT", "/"));
   co_return Trash(exact_text_member(root, "Path"));
 }
