@@ -38,6 +38,7 @@ Result<RouteClient> RouteClient::open(RealCore& core, const std::string& data, R
       unreadable = tls.error();
   }
   if (nodes.empty()) return fail(unreadable);
+  if (service.stopped.empty()) service.stopped = no_node_runs(data);
   return RouteClient(core.network(), std::move(nodes), std::move(service));
 }
 

@@ -11,8 +11,8 @@ namespace asterism {
 
 /// What the commands of a service tell people, and where they depart from the rule of RouteClient.
 struct RouteService {
-  std::string absent;   // the message if the nodes lack the route
-  std::string stopped;  // the message if no node answers
+  std::string absent;     // the message if the nodes lack the route
+  std::string stopped{};  // the message if no node answers; if it is empty, open() takes no_node_runs()
   /// A node's refusal is final even if it is a 503, because the routes have state on that node.
   bool first_answer_counts = false;
   /// The message for an answer that is no JSON begins with its status.

@@ -34,9 +34,8 @@ struct AppOptions {
 };
 
 Result<RouteClient> open_applications(RealCore& core, const AppOptions& options) {
-  return RouteClient::open(core, options.data,
-                           {.absent = "the nodes run no applications: see --services and --erlang-port of asterism up",
-                            .stopped = no_node_runs(options.data)});
+  return RouteClient::open(
+      core, options.data, {.absent = "the nodes run no applications: see --services and --erlang-port of asterism up"});
 }
 
 /// No action: the list. Nothing is repeated, as a second deployment or call would take effect again.

@@ -88,9 +88,7 @@ class ApplicationsDemo final : public DemoPart {
 };
 
 Result<std::unique_ptr<DemoPart>> open_applications_demo(const DemoAccess& access) {
-  TRY(RouteClient routes,
-      RouteClient::open(access.core, access.data,
-                        {.absent = "the nodes run no applications", .stopped = no_node_runs(access.data)}));
+  TRY(RouteClient routes, RouteClient::open(access.core, access.data, {.absent = "the nodes run no applications"}));
   return std::make_unique<ApplicationsDemo>(std::move(routes));
 }
 

@@ -23,8 +23,7 @@ Status describe_attachment(RealCore& core, const std::string& data, boost::json:
   body["hosts"] = fmt::format("{}", fmt::join(hosts, ","));
   body["ports"] = fmt::format("{}", fmt::join(ports, ","));
 
-  TRY(RouteClient client,
-      RouteClient::open(core, data, {.absent = "this cluster has no SQL views", .stopped = no_node_runs(data)}));
+  TRY(RouteClient client, RouteClient::open(core, data, {.absent = "this cluster has no SQL views"}));
   const RouteCall call{.path = "/streams/query",
                        .body = {{"sql", sql::attached_relations}, {"rows", relations_max}},
                        .repeatable = true};

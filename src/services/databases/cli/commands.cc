@@ -340,8 +340,7 @@ void add_instance_commands(CLI::App& db, Chosen& chosen) {
 
 Result<boost::json::object> find_instance_for_home(const std::string& data, const std::string& name) {
   RealCore core;
-  TRY(RouteClient routes,
-      RouteClient::open(core, data, {.absent = "the nodes serve no databases", .stopped = no_node_runs(data)}));
+  TRY(RouteClient routes, RouteClient::open(core, data, {.absent = "the nodes serve no databases"}));
   TRY(const boost::json::object listed,
       *run_task(core, routes.call({.path = "/databases/status", .repeatable = true})));
   for (const boost::json::object& instance : objects_in(listed, "instances"))

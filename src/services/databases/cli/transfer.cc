@@ -104,8 +104,7 @@ class Transfer {
                                             .user = options_.user,
                                             .password_file = options_.password_file,
                                             .connect_limit = transfer_connect_limit}));
-    const RouteService service{.absent = "this cluster does not serve databases",
-                               .stopped = no_node_runs(options_.data)};
+    const RouteService service{.absent = "this cluster does not serve databases"};
     TRY(routes_, RouteClient::open(core_, options_.data, service));
     TRY(programs_, ClientPrograms::find(core_));
     core_.on_signals({SIGINT, SIGTERM, SIGHUP}, [this](int signal) {

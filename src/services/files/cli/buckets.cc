@@ -23,15 +23,10 @@ struct BucketOptions {
   bool put = false, flat = false, convert = false, json = false;
 };
 
-Result<RouteClient> open_bucket_routes(RealCore& core, const BucketOptions& options) {
-  return RouteClient::open(core, options.data,
-                           {.absent = "the nodes serve no files", .stopped = no_node_runs(options.data)});
-}
-
 /// Prints the answer, or what `words` makes of it.
 Status ask_files(const BucketOptions& options, RouteCall call, std::string (*words)(const json::object&)) {
   RealCore core;
-  TRY(RouteClient routes, open_bucket_routes(core, options));
+  TRY(RouteClient routes, RouteClient::open(core, options.data, {.absent = "the nodes serve no files"}));
   const auto ask = [&]() -> Task<Status> {
     CO_TRY(const json::object answer, co_await routes.call(std::move(call)));
     print_line(options.json ? json::serialize(answer) : words(answer));
@@ -61,7 +56,7 @@ Task<Status> await_conversion(RouteClient& routes, const BucketOptions& options,
 
 Status convert_to_flat(const BucketOptions& options, std::string name) {
   RealCore core;
-  TRY(RouteClient routes, open_bucket_routes(core, options));
+  TRY(RouteClient routes, RouteClient::open(core, options.data, {.absent = "the nodes serve no files"}));
   return run_task(core, await_conversion(routes, options, std::move(name))).value_or(Status());
 }
 

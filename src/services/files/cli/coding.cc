@@ -64,9 +64,7 @@ void add_coding_command(CLI::App& fs, Chosen& chosen) {
   command->add_flag("--json", options->json, "Print lines of JSON");
   when_chosen(*command, chosen, [options]() -> Status {
     RealCore core;
-    TRY(RouteClient routes,
-        RouteClient::open(core, options->data,
-                          {.absent = "the nodes serve no files", .stopped = no_node_runs(options->data)}));
+    TRY(RouteClient routes, RouteClient::open(core, options->data, {.absent = "the nodes serve no files"}));
     return run_task(core, await_survey(routes, *options)).value_or(Status());
   });
 }

@@ -55,8 +55,7 @@ class JobsDemo final : public DemoPart {
 };
 
 Result<std::unique_ptr<DemoPart>> open_jobs_demo(const DemoAccess& access) {
-  TRY(RouteClient routes, RouteClient::open(access.core, access.data,
-                                            {.absent = "the nodes run no jobs", .stopped = no_node_runs(access.data)}));
+  TRY(RouteClient routes, RouteClient::open(access.core, access.data, {.absent = "the nodes run no jobs"}));
   return std::make_unique<JobsDemo>(access, std::move(routes));
 }
 

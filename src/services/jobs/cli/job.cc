@@ -386,8 +386,7 @@ void add_jobs_commands(CLI::App& app, Chosen& chosen, DemoParts& demo) {
       TRY_STATUS(take_command_options(command.remaining(), *options));
       RealCore core;
       const RouteService jobs{.absent = fmt::format("the nodes {} run no jobs: name the service in --services",
-                                                    cluster_place(options->data)),
-                              .stopped = no_node_runs(options->data)};
+                                                    cluster_place(options->data))};
       TRY(RouteClient client, RouteClient::open(core, options->data, jobs));
       JobCommand running(core, std::move(client), *options);
       const auto done = run_task(core, (running.*action)(), running.interrupted());

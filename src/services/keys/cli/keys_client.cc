@@ -36,8 +36,7 @@ size_t KeysClient::cost_of(std::span<const Bytes> words) {
 Result<KeysClient> KeysClient::open(RealCore& core, const std::string& data) {
   TRY(RouteClient routes,
       RouteClient::open(core, data,
-                        {.absent = "the nodes serve no keys: see --services and --redis-port of asterism up",
-                         .stopped = no_node_runs(data)}));
+                        {.absent = "the nodes serve no keys: see --services and --redis-port of asterism up"}));
   return KeysClient(std::move(routes), core.random());
 }
 

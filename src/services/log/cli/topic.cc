@@ -167,9 +167,7 @@ struct ReplicateOptions {
 
 Task<Status> replicate(RealCore& core, const ReplicateOptions& options) {
   if (options.names.empty() && !options.all) co_return fail(ErrorCode::invalid_argument, "name topics, or give --all");
-  CO_TRY(RouteClient client,
-         RouteClient::open(core, options.data,
-                           {.absent = "the nodes serve no log", .stopped = no_node_runs(options.data)}));
+  CO_TRY(RouteClient client, RouteClient::open(core, options.data, {.absent = "the nodes serve no log"}));
   RouteCall call{.path = "/log/replicate", .repeatable = true};
   call.body["names"] = json::array(options.names.begin(), options.names.end());
   call.body["all"] = options.all;

@@ -438,8 +438,7 @@ void add_policy_options(CLI::App& set, QueueOptions& options) {
 
 Result<RouteClient> open_queues(RealCore& core, const std::string& data) {
   return RouteClient::open(core, data,
-                           {.absent = "the nodes serve no queues: see --services and --amqp-port of asterism up",
-                            .stopped = no_node_runs(data)});
+                           {.absent = "the nodes serve no queues: see --services and --amqp-port of asterism up"});
 }
 
 void add_queues_commands(CLI::App& app, Chosen& chosen, DemoParts& demo) {

@@ -26,8 +26,7 @@ bool SqlAnswer::has_transient_error() const {
 Result<SqlClient> SqlClient::open(RealCore& core, const std::string& data) {
   TRY(RouteClient routes,
       RouteClient::open(core, data,
-                        {.absent = "the nodes serve no SQL: see --services and --sql-port of asterism up",
-                         .stopped = no_node_runs(data)}));
+                        {.absent = "the nodes serve no SQL: see --services and --sql-port of asterism up"}));
   return SqlClient(std::move(routes));
 }
 

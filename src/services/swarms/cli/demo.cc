@@ -66,9 +66,7 @@ class SwarmsDemo final : public DemoPart {
 
 Result<std::unique_ptr<DemoPart>> open_swarms_demo(const DemoAccess& access) {
   TRY(OpenedService trackers, open_service(access.core, access.data, "tracker", "serve no tracker"));
-  TRY(RouteClient routes,
-      RouteClient::open(access.core, access.data,
-                        {.absent = "the nodes serve no swarms", .stopped = no_node_runs(access.data)}));
+  TRY(RouteClient routes, RouteClient::open(access.core, access.data, {.absent = "the nodes serve no swarms"}));
   return std::make_unique<SwarmsDemo>(access, std::move(routes), std::move(trackers.nodes));
 }
 
