@@ -65,10 +65,7 @@ Task<Node::Parts::Unsteady> Node::Parts::find_unsteady() {
 }
 
 Task<void> Node::Parts::tell_departure(uint8_t what) {
-  std::vector<NodeId> others;
-  for (const auto& [id, node] : member->cluster.nodes())
-    if (id != config.id && member->liveness.up(id)) others.push_back(id);
-  co_await member->rpc.call_all(others, rpc_method::node_departure, Bytes(1, static_cast<char>(what)),
+  co_await member->rpc.call_all(member->others_up(), rpc_method::node_departure, Bytes(1, static_cast<char>(what)),
                                 departure_ask_limit);
 }
 
@@ -160,9 +157,7 @@ Task<void> Node::Parts::drain(Node& node) {
 /// Whether more than half of the members serve on without this node.
 Task<bool> Node::Parts::majority_stays() {
   const auto& members = member->cluster.nodes();
-  std::vector<NodeId> others;
-  for (const auto& [id, node] : members)
-    if (id != config.id && member->liveness.up(id)) others.push_back(id);
+  const std::vector<NodeId> others = member->others_up();
   if (2 * others.size() <= members.size()) co_return false;
   co_await sleep_for(signals_spread);
   const auto stays = [](const Result<Bytes>& answer) {

@@ -454,6 +454,19 @@ NodeId Member::live_leader(const GroupInfo& group) const {
   return leader && liveness.up(leader) ? leader : NodeId();
 }
 
+std::vector<NodeId> Member::nodes_up() const {
+  std::vector<NodeId> up;
+  for (const auto& [id, node] : cluster.nodes())
+    if (liveness.up(id)) up.push_back(id);
+  return up;
+}
+
+std::vector<NodeId> Member::others_up() const {
+  std::vector<NodeId> up = nodes_up();
+  std::erase(up, options.self);
+  return up;
+}
+
 std::vector<NodeId> Member::down_for_placement() const {
   std::vector<NodeId> down;
   // A member that has just started takes all others for down.

@@ -111,6 +111,10 @@ class Member {
   bool majority_is_up(const std::vector<NodeId>& replicas) const;
   /// 0 if this member knows no leader that is up, or if the group lacks a majority.
   NodeId live_leader(const GroupInfo& group) const;
+  /// The members that are up, in the order of their ids.
+  std::vector<NodeId> nodes_up() const;
+  /// The same without this one.
+  std::vector<NodeId> others_up() const;
   /// For a command that creates groups (ClusterState::create_groups).
   std::vector<NodeId> down_for_placement() const;
 

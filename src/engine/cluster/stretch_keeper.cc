@@ -31,10 +31,7 @@ static bool judges_sides(const Member& member) {
 }
 
 static void take_over_unasked(Member& member) {
-  std::vector<NodeId> up;
-  for (const auto& [id, node] : member.cluster.nodes())
-    if (member.liveness.up(id)) up.push_back(id);
-  member.host.allow_election_among(metadata_shard, {.nodes = std::move(up)});
+  member.host.allow_election_among(metadata_shard, {.nodes = member.nodes_up()});
 }
 
 static void log_phase(const Log& log, const Stretch& stretch) {

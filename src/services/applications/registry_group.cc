@@ -89,17 +89,9 @@ Task<Result<Record>> RegistryGroup::propose(Command command, Instant deadline, s
   CO_TRY(const Term outcome, co_await send_command(std::move(command), deadline, id));
   const Record record = Record::from(outcome);
   if (!changes_definition || record.objects_id == 0) co_return record;
-  TaskGroup notices(member_.ports.executor);
-  for (const auto& [node, info] : member_.cluster.nodes())
-    if (member_.liveness.up(node)) notices.spawn(tell_of_change(node, record.name));
-  co_await notices.join();
+  // A node that does not answer finds the change by itself.
+  co_await member_.rpc.call_all(member_.nodes_up(), method::changed, record.name, change_notice_limit);
   co_return record;
-}
-
-/// A node that does not answer finds the change by itself.
-Task<void> RegistryGroup::tell_of_change(NodeId node, std::string name) {
-  const Instant deadline = member_.ports.executor.now() + change_notice_limit;
-  (void)co_await member_.rpc.call(node, method::changed, std::move(name), deadline);
 }
 
 /// After a failure, the next look tries again.
@@ -216,9 +208,7 @@ void RegistryGroup::judge(const Record& record, const std::vector<Record>& recor
 /// The nodes that are up, best first: the target, the home, then the nodes with the fewest applications, counting
 /// those on their way. The holder that has failed to renew comes last.
 std::vector<NodeId> RegistryGroup::candidates(const Record& record, const std::vector<Record>& records) const {
-  std::vector<NodeId> nodes;
-  for (const auto& [id, info] : member_.cluster.nodes())
-    if (member_.liveness.up(id)) nodes.push_back(id);
+  std::vector<NodeId> nodes = member_.nodes_up();
   std::map<NodeId, size_t> load;
   for (const Record& each : records) {
     const auto planned = deciding_.find(each.name);

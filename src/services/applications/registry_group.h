@@ -48,7 +48,6 @@ class RegistryGroup {
   Task<Result<bool>> exists(Instant deadline);
   Task<Result<Term>> send_command(Command command, Instant deadline, std::optional<group::CommandId> id = {});
   Task<Result<Term>> send_query(Query query, Instant deadline);
-  Task<void> tell_of_change(NodeId node, std::string name);
   Task<void> drop_objects(uint64_t objects_id);
   Task<void> watch();
   void look(const Registry& registry, const std::vector<Record>& records);

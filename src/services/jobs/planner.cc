@@ -254,19 +254,13 @@ class Planner {
 
   Task<Status> check_nodes() {
     if (!spec_.has_programs()) co_return Status();
-    std::map<NodeId, Result<Bytes>> answers;
-    const auto ask = [&](NodeId node) -> Task<void> {
-      auto answer = co_await context_.member.rpc.call(node, method::check, programs_, context_.executor.now() + 10s);
-      answers[node] = std::move(answer);
-    };
-    TaskGroup asking(context_.executor);
-    for (const auto& [node, info] : context_.member.cluster.nodes())
-      if (context_.member.liveness.up(node)) asking.spawn(ask(node));
-    co_await asking.join();
+    const std::vector<NodeId> asked = context_.member.nodes_up();
+    const auto answers = co_await context_.member.rpc.call_all(asked, method::check, programs_, 10s);
     std::map<Bytes, std::string> lacking;
-    for (const auto& [node, answer] : answers) {
+    for (size_t i = 0; i < asked.size(); ++i) {
+      const Result<Bytes>& answer = answers[i];
       if (!answer && !is_transient(answer.error())) co_return fail(answer.error());
-      if (answer && !answer->empty()) lacking[*answer] += " " + context_.member.cluster.name_of(node);
+      if (answer && !answer->empty()) lacking[*answer] += " " + context_.member.cluster.name_of(asked[i]);
     }
     for (const auto& [what, nodes] : lacking)
       warnings.push_back(fmt::format("on{} a program runs without {}", nodes, what));

@@ -267,12 +267,9 @@ Task<Status> Routes::listen_on(NodeId node, Bytes announcement, Instant until) {
 Task<Result<Term>> Routes::inspect(Asked asked) {
   CO_TRY(const Record record, co_await registry_.ask(query::Find{asked.name}, deadline()));
   Member& member = context_.member;
-  std::vector<NodeId> nodes;
-  for (const auto& [id, node] : member.cluster.nodes())
-    if (member.liveness.up(id)) nodes.push_back(id);
   std::multimap<int64_t, Term> by_time;
   Term instance = Term::nil();
-  for (const NodeId id : nodes) {
+  for (const NodeId id : member.nodes_up()) {
     const auto answer =
         co_await member.rpc.call(id, method::inspect, asked.name, context_.executor.now() + inspect_limit);
     const auto told = decode_term(answer.value_or(""));

@@ -144,16 +144,11 @@ Bytes ClusterPeers::describe_connected() const {
 }
 
 Task<ClusterPeers::Answers> ClusterPeers::call_nodes(RpcMethod method, Bytes payload) {
+  const std::vector<NodeId> asked = context_.member.nodes_up();
+  const auto replies = co_await context_.member.rpc.call_all(asked, method, std::move(payload), call_limit);
   Answers answers;
-  const auto call = [&](NodeId node) -> Task<void> {
-    const auto answer = co_await context_.member.rpc.call(node, method, payload, context_.executor.now() + call_limit);
-    proto::Peers list;
-    if (answer && parse_into(*answer, list)) answers[node] = std::move(list);
-  };
-  TaskGroup calls(context_.executor);
-  for (const auto& [id, node] : context_.member.cluster.nodes())
-    if (id == context_.self || context_.member.liveness.up(id)) calls.spawn(call(id));
-  co_await calls.join();
+  for (size_t i = 0; i < asked.size(); ++i)
+    if (proto::Peers list; replies[i] && parse_into(*replies[i], list)) answers[asked[i]] = std::move(list);
   co_return answers;
 }
 

@@ -40,12 +40,9 @@ Task<std::vector<shards::ShardLoad>> measure_shards(RouteParts parts, std::vecto
   if (listed.empty()) co_return loads;
   TaskGroup measuring(parts.context.executor);
   for (size_t i = 0; i < listed.size(); ++i) measuring.spawn(measure_shard(parts, listed[i], loads[i].bytes));
-  std::vector<NodeId> nodes;
-  for (const auto& [node, info] : member.cluster.nodes())
-    if (member.liveness.up(node)) nodes.push_back(node);
   std::vector<proto::ShardLoads> of_nodes;
-  for (const Result<Bytes>& answer :
-       co_await member.rpc.call_all(nodes, method::shard_loads, listed[0].shard().database(), load_ask_limit))
+  for (const Result<Bytes>& answer : co_await member.rpc.call_all(member.nodes_up(), method::shard_loads,
+                                                                  listed[0].shard().database(), load_ask_limit))
     of_nodes.push_back(parse_message<proto::ShardLoads>(answer.value_or("")).value_or(proto::ShardLoads()));
   co_await measuring.join();
   shards::add_up_loads(of_nodes, loads);

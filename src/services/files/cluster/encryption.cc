@@ -119,9 +119,7 @@ Task<SecretMarks> ContentKeys::collect_marks(Bytes kept_mark) {
   constexpr Duration mark_patience = 500ms;
   Member& member = context_.member;
   SecretMarks marks{.kept = std::move(kept_mark), .own = own_mark_, .members = member.cluster.nodes().size()};
-  std::vector<NodeId> asked;
-  for (const NodeId node : member.cluster.nodes() | std::views::keys)
-    if (member.liveness.up(node)) asked.push_back(node);
+  const std::vector<NodeId> asked = member.nodes_up();
   const auto answers = co_await member.rpc.call_all(asked, rpc_method::secret_mark, {}, mark_patience);
   for (size_t i = 0; i < asked.size(); ++i)
     if (answers[i]) marks.answered[asked[i]] = *answers[i];

@@ -241,9 +241,7 @@ Task<Result<FileView::Item>> FileView::find_id(uint64_t id, std::string path) {
   constexpr Duration question_limit = 2s;
   const Bytes* own = find_remembered(id);
   Bytes item = own != nullptr ? *own : Bytes();
-  std::vector<NodeId> others;
-  for (const auto& [node, info] : context_.member.cluster.nodes())
-    if (item.empty() && node != context_.self && context_.member.liveness.up(node)) others.push_back(node);
+  const std::vector<NodeId> others = item.empty() ? context_.member.others_up() : std::vector<NodeId>();
   Bytes request;
   ByteWriter(request).varint(id);
   for (size_t i = 0; i < others.size() && item.empty(); ++i) {

@@ -69,8 +69,7 @@ Task<std::vector<std::string>> Upkeep::scan_all(Instant deadline) {
                                   context_.member.cluster.name_of(node), damaged));
   };
   TaskGroup scanning(context_.executor);
-  for (const auto& [node, info] : std::map(context_.member.cluster.nodes()))
-    if (context_.member.liveness.up(node)) scanning.spawn(scan(node));
+  for (const NodeId node : context_.member.nodes_up()) scanning.spawn(scan(node));
   co_await scanning.join();
   co_return words;
 }

@@ -180,9 +180,7 @@ Task<void> BackupCuts::drop(uint64_t id) {
 
 /// A node that misses the request may compact. The backup notices that when it has read the partition.
 Task<void> BackupCuts::tell_all_nodes(Request request) {
-  std::vector<NodeId> nodes;
-  for (const auto& [id, node] : member_.cluster.nodes())
-    if (member_.liveness.up(id)) nodes.push_back(id);
+  const std::vector<NodeId> nodes = member_.nodes_up();
   co_await in_parallel(nodes.size(), cut_calls_at_once, [&](size_t index) -> Task<void> {
     (void)co_await member_.rpc.call(nodes[index], cut_request, transaction_format::encode(request),
                                     now() + hold_lease_least);

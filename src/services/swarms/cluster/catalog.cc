@@ -59,17 +59,23 @@ const std::string* Catalog::member_with(std::string_view key) const {
   return found == members_.end() ? nullptr : &found->second;
 }
 
-std::vector<const NodeInfo*> Catalog::nodes_with(const std::string& port, bool up) const {
+std::vector<const NodeInfo*> Catalog::nodes_with(const std::string& port) const {
   std::vector<const NodeInfo*> all;
   for (const auto& [id, node] : context_.member.cluster.nodes())
-    if (node.port(port) != 0 && (!up || context_.member.liveness.up(id))) all.push_back(&node);
+    if (node.port(port) != 0) all.push_back(&node);
   return all;
 }
 
-std::vector<const NodeInfo*> Catalog::nodes_of(const CatalogEntry& entry) const {
-  std::vector<const NodeInfo*> all = nodes_with("torrent", true);
+std::vector<NodeId> Catalog::nodes_up_with(const std::string& port) const {
+  std::vector<NodeId> up = context_.member.nodes_up();
+  std::erase_if(up, [&](NodeId id) { return context_.member.cluster.nodes().at(id).port(port) == 0; });
+  return up;
+}
+
+std::vector<NodeId> Catalog::nodes_of(const CatalogEntry& entry) const {
+  std::vector<NodeId> all = nodes_up_with("torrent");
   if (entry.complete || all.empty()) return all;
-  return {std::ranges::max(all, {}, [&](const NodeInfo* node) { return xxh3(entry.id, node->id.value); })};
+  return {std::ranges::max(all, {}, [&](NodeId node) { return xxh3(entry.id, node.value); })};
 }
 
 /// Compact lists of peers cannot hold a host name, so a node that advertises one is listed with its own address.
@@ -81,20 +87,21 @@ static Bytes peer_endpoint(const NodeInfo& node) {
 std::vector<Bytes> Catalog::endpoints_of(BytesView swarm) const {
   std::vector<Bytes> all;
   if (const CatalogEntry* entry = torrent_of(swarm))
-    for (const NodeInfo* node : nodes_of(*entry))
-      if (Bytes endpoint = peer_endpoint(*node); !endpoint.empty()) all.push_back(std::move(endpoint));
+    for (const NodeId node : nodes_of(*entry))
+      if (Bytes endpoint = peer_endpoint(context_.member.cluster.nodes().at(node)); !endpoint.empty())
+        all.push_back(std::move(endpoint));
   return all;
 }
 
 bool Catalog::is_own_tracker(std::string_view url) const {
   const Address address = address_of_url(url).value_or(Address());
-  return std::ranges::any_of(nodes_with("tracker", false),
+  return std::ranges::any_of(nodes_with("tracker"),
                              [&](const NodeInfo* node) { return node->client_address("tracker") == address; });
 }
 
 std::vector<std::string> Catalog::own_trackers(std::string_view key) const {
   std::vector<std::string> urls;
-  for (const NodeInfo* node : nodes_with("tracker", false))
+  for (const NodeInfo* node : nodes_with("tracker"))
     if (urls.size() < own_trackers_max)
       urls.push_back(fmt::format("http://{}/{}{}announce", node->client_address("tracker").to_string(), key,
                                  key.empty() ? "" : "/"));
@@ -115,18 +122,6 @@ Result<Magnet> Catalog::link_of(const CatalogEntry& entry) const {
   const std::vector<std::string> own = own_trackers("");
   link.trackers.insert(link.trackers.begin(), own.begin(), own.end());
   return link;
-}
-
-Task<std::vector<Result<Bytes>>> call_nodes(ServiceContext& context, std::vector<const NodeInfo*> nodes,
-                                            RpcMethod called, Bytes payload, Instant deadline) {
-  std::vector<Result<Bytes>> answers(nodes.size());
-  const auto ask = [&](NodeId node, Result<Bytes>& answer) -> Task<void> {
-    answer = co_await context.member.rpc.call(node, called, payload, deadline);
-  };
-  TaskGroup calls(context.executor);
-  for (size_t i = 0; i < nodes.size(); ++i) calls.spawn(ask(nodes[i]->id, answers[i]));
-  co_await calls.join();
-  co_return answers;
 }
 
 }  // namespace asterism::swarms

@@ -35,10 +35,12 @@ class Catalog {
   const CatalogEntry* torrent_of(BytesView swarm) const;
   const std::string* member_with(std::string_view key) const;
 
-  /// The members that serve the port; `up`: only those that answer.
-  std::vector<const NodeInfo*> nodes_with(const std::string& port, bool up) const;
+  /// The members that serve the port.
+  std::vector<const NodeInfo*> nodes_with(const std::string& port) const;
+  /// Those of them that are up.
+  std::vector<NodeId> nodes_up_with(const std::string& port) const;
   /// All nodes that are up seed a complete torrent; one of them fetches an incomplete one.
-  std::vector<const NodeInfo*> nodes_of(const CatalogEntry& entry) const;
+  std::vector<NodeId> nodes_of(const CatalogEntry& entry) const;
   /// The compact addresses of those nodes.
   std::vector<Bytes> endpoints_of(BytesView swarm) const;
   /// Whether the URL is that of the cluster's tracker.
@@ -58,9 +60,5 @@ class Catalog {
   std::map<Bytes, const CatalogEntry*, std::less<>> swarms_;
   std::map<std::string, std::string, std::less<>> members_;  // by the hash of the key, so that no timing tells a key
 };
-
-/// Calls the nodes at once. The answers are in their order.
-Task<std::vector<Result<Bytes>>> call_nodes(ServiceContext& context, std::vector<const NodeInfo*> nodes,
-                                            RpcMethod called, Bytes payload, Instant deadline);
 
 }  // namespace asterism::swarms

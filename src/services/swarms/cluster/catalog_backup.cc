@@ -94,10 +94,7 @@ Task<Status> CatalogBackup::restore(RestoreOrder order, BackupReader& in) {
     if (head->item.starts_with(saved_allowed)) CO_TRY_STATUS(co_await propose(command::Allow{.swarm = head->value}));
   }
   // A node that misses this finds the change when it polls the catalog.
-  std::vector<const NodeInfo*> up;
-  for (const auto& [id, node] : context_.member.cluster.nodes())
-    if (context_.member.liveness.up(id)) up.push_back(&node);
-  co_await call_nodes(context_, std::move(up), method::catch_up, "", deadline());
+  co_await context_.member.rpc.call_all(context_.member.nodes_up(), method::catch_up, "", catalog_restore_limit);
   co_return Status();
 }
 

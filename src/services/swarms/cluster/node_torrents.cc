@@ -54,7 +54,7 @@ Status NodeTorrents::listen(std::string_view port, const Address& address) {
   }
   const auto seeds = [this] {
     auto all = parse_addresses(context_.settings.text(dht_bootstrap)).value_or(std::vector<Address>());
-    for (const NodeInfo* node : catalog_.nodes_with("dht", false))
+    for (const NodeInfo* node : catalog_.nodes_with("dht"))
       if (node->id != context_.self) all.push_back({node->host, node->port("dht")});
     return all;
   };
@@ -90,7 +90,7 @@ Task<void> NodeTorrents::follow() {
 }
 
 bool NodeTorrents::is_mine(const CatalogEntry& entry) const {
-  return std::ranges::count(catalog_.nodes_of(entry), context_.self, &NodeInfo::id) > 0;
+  return std::ranges::count(catalog_.nodes_of(entry), context_.self) > 0;
 }
 
 void NodeTorrents::stop_outdated() {
@@ -217,8 +217,8 @@ Task<void> NodeTorrents::watch_fetch(CatalogEntry entry, Torrent& torrent, Runni
       if (!may_pass(noted.error())) co_return torrent.report(noted.error());
       co_await sleep_for(catalog_retry);
     }
-    for (const NodeInfo* node : catalog_.nodes_with("torrent", true))
-      if (node->id != context_.self) context_.member.rpc.send(node->id, method::catch_up, "");
+    for (const NodeId node : catalog_.nodes_up_with("torrent"))
+      if (node != context_.self) context_.member.rpc.send(node, method::catch_up, "");
     running.watcher.spawn(watch_seed(torrent, running));
   }
   wake();

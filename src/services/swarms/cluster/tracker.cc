@@ -99,11 +99,10 @@ void Tracker::stop() {
 Task<void> Tracker::load_once() {
   if (!std::exchange(loading_, true)) {
     tasks_.spawn([](Tracker& self) -> Task<void> {
-      std::vector<const NodeInfo*> others = self.catalog_.nodes_with("tracker", true);
-      std::erase_if(others, [&](const NodeInfo* node) { return node->id == self.context_.self; });
+      std::vector<NodeId> others = self.catalog_.nodes_up_with("tracker");
+      std::erase(others, self.context_.self);
       others.resize(std::min(others.size(), loaded_from_max));
-      auto answers =
-          co_await call_nodes(self.context_, others, method::all_peers, "", self.context_.executor.now() + load_limit);
+      auto answers = co_await self.context_.member.rpc.call_all(others, method::all_peers, "", load_limit);
       for (Result<Bytes>& answer : answers)
         if (answer) co_await self.take_changes(std::move(*answer));
       self.loaded_.set();
@@ -117,9 +116,8 @@ void Tracker::share(BytesView swarm, const PeerTable::Entry& entry, bool complet
   append_change(unshared_, swarm, entry, completed, context_.executor.now());
   if (sharing_.armed()) return;
   sharing_.arm(context_.executor.now() + share_after, [this] {
-    for (const NodeInfo* node : catalog_.nodes_with("tracker", true))
-      if (node->id != context_.self)
-        context_.member.rpc.send(node->id, method::announces, unshared_, RpcPriority::bulk);
+    for (const NodeId node : catalog_.nodes_up_with("tracker"))
+      if (node != context_.self) context_.member.rpc.send(node, method::announces, unshared_, RpcPriority::bulk);
     unshared_.clear();
   });
 }

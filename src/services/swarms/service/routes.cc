@@ -44,7 +44,7 @@ static Result<std::string> cluster_path(std::string path) {
 }
 
 static Status check_peer_port(const Catalog& catalog) {
-  if (!catalog.nodes_with("torrent", false).empty()) return {};
+  if (!catalog.nodes_with("torrent").empty()) return {};
   return fail(ErrorCode::unsupported,
               "no node serves BitTorrent peers: it needs torrent_port, and torrent_address beyond loopback");
 }
@@ -52,11 +52,11 @@ static Status check_peer_port(const Catalog& catalog) {
 /// Checks that a client with the link of a new seed can find the nodes. `own_tracker`: the link names the cluster's.
 static Status check_link_is_usable(const Catalog& catalog, bool own_tracker) {
   TRY_STATUS(check_peer_port(catalog));
-  if (own_tracker && catalog.nodes_with("tracker", false).empty())
+  if (own_tracker && catalog.nodes_with("tracker").empty())
     return fail(ErrorCode::unsupported,
                 "no node serves the tracker, so no client would find the seeds: it needs tracker_port, and "
                 "tracker_address beyond loopback. Or give --tracker URL, or --no-tracker for the DHT");
-  for (const NodeInfo* node : catalog.nodes_with("torrent", false)) {
+  for (const NodeInfo* node : catalog.nodes_with("torrent")) {
     const Address advertised = node->client_address("torrent");
     if (compact(advertised).empty() && is_loopback(node->host) && advertised.host != "localhost")
       return fail(
@@ -144,10 +144,7 @@ std::vector<ServiceRoute> SwarmRoutes::routes() {
 
 Task<Status> SwarmRoutes::change(CatalogCommand command) {
   CO_TRY_STATUS(co_await catalog_.group().propose(encode_command(command), deadline()));
-  std::vector<const NodeInfo*> others;
-  for (const auto& [id, node] : context_.member.cluster.nodes())
-    if (id != context_.self && context_.member.liveness.up(id)) others.push_back(&node);
-  co_await call_nodes(context_, std::move(others), method::catch_up, "", context_.executor.now() + nodes_limit);
+  co_await context_.member.rpc.call_all(context_.member.others_up(), method::catch_up, "", nodes_limit);
   co_return co_await torrents_.catch_up(deadline());
 }
 
@@ -199,8 +196,8 @@ SwarmRoutes::Answer SwarmRoutes::list(Order order) {
   }
   std::vector<json::value> reports;
   if (!catalog_.view().torrents.empty()) {
-    const auto answers = co_await call_nodes(context_, catalog_.nodes_with("torrent", true), method::status, only,
-                                             context_.executor.now() + nodes_limit);
+    const auto answers =
+        co_await context_.member.rpc.call_all(catalog_.nodes_up_with("torrent"), method::status, only, nodes_limit);
     json::error_code malformed;
     for (const Result<Bytes>& answer : answers) reports.push_back(json::parse(answer.value_or(""), malformed));
   }

@@ -33,9 +33,7 @@ Status TableBackup::check_whole() const {
 Task<BackupPlan> TableBackup::plan(Instant) {
   BackupPlan plan;
   std::set<NodeId> saving;
-  std::vector<NodeId> nodes;
-  for (const auto& [id, node] : member_.cluster.nodes())
-    if (member_.liveness.up(id)) nodes.push_back(id);
+  const std::vector<NodeId> nodes = member_.nodes_up();
   const auto is_whole = co_await member_.rpc.call_all(nodes, rpc_method::has_all_rows, {}, is_whole_limit);
   for (size_t i = 0; i < nodes.size(); ++i) {
     if (!is_whole[i]) continue;
