@@ -1,5 +1,6 @@
 pkg_check_modules(lua REQUIRED IMPORTED_TARGET lua5.4)
-asterism_folder(applications DEPENDS command LIBRARIES OpenSSL::Crypto PkgConfig::lua protobuf::libprotobuf-lite
+asterism_folder(applications DEPENDS command
+                LIBRARIES PkgConfig::gmp OpenSSL::Crypto PkgConfig::lua protobuf::libprotobuf-lite
                 COLD cli service simulation erlang/handshake erlang/port_mapper holder objects/reports
                 HOT service/application_node)
 

@@ -5,7 +5,7 @@
 
 namespace asterism::applications {
 
-/// The conversions take quadratic time.
+/// Limits the time that a conversion takes.
 inline constexpr size_t big_integer_digits_max = 1000;
 
 /// [-]digits. None for another term, or for more digits than the limit.
