@@ -1,6 +1,7 @@
 // The common part of nodes with untrusted peers: a map on disk and connections, asleep until needed.
 #pragma once
 
+#include "engine/base/defects.h"
 #include "engine/ports/random.h"
 #include "engine/storage/durable_map.h"
 #include "services/ledgers/peer_connections.h"
@@ -10,6 +11,7 @@ namespace asterism::ledgers {
 /// Opens no file and no connection before a client or a peer comes. Used by one core.
 class PeerNode {
  public:
+  /// What the references name must outlive the node.
   struct Parts {
     Executor& executor;
     const Clock& clock;
@@ -17,15 +19,17 @@ class PeerNode {
     Disk& disk;
     Network& network;
     Log log;
-    std::function<std::vector<asterism::Address>()> neighbours;  // see PeerConnections
-    DurableMap::Options map;                                     // but for the name of its log
-    /// Makes a chain of what the map has, and what is said of it to peers. Both are there until stop().
-    std::function<Result<PeerConversation*>(DurableMap&)> open_chain;
+    /// Where the cluster's other nodes listen for peers, as far as they run.
+    std::function<std::vector<asterism::Address>()> neighbours;
+    Defects defects{};
+    uint64_t memory_bytes = 4 << 20;  // see DurableMap
+    bool background_compaction = true;
   };
 
-  explicit PeerNode(Parts parts);
   PeerNode(const PeerNode&) = delete;
 
+  /// For peers. Errors: those of Network::listen.
+  Status listen(const asterism::Address& address) { return connections_.listen(address); }
   /// Whether the node has ever been awake. Errors: io.
   Task<Result<bool>> was_used();
   /// Completes when the chain is open. Errors: corrupt, io, no_space; it may be tried again.
@@ -33,22 +37,38 @@ class PeerNode {
   bool is_open() const { return is_open_; }
   void stop();
 
-  /// Once open() has completed.
-  DurableMap& map() { return *map_; }
   PeerConnections& connections() { return connections_; }
   const PeerConnections& connections() const { return connections_; }
 
+  // The next three need an open node.
+  DurableMap& map() { return *map_; }
+  /// Completes when all that was done before survives a loss of power.
+  Task<Status> durable() { return map_->durable(); }
+  /// To be awaited before each block that is added.
+  Task<Status> room() { return map_->room(); }
+
+ protected:
+  /// `folder`: of the map.
+  PeerNode(Parts parts, std::string folder);
+  /// A subclass must call stop() in its own destructor, while its chain still exists.
+  ~PeerNode() = default;
+
+  /// Creates the chain from the map's content, and returns its conversation with peers. Both must last until stop().
+  virtual Result<PeerConversation*> open_chain(DurableMap& map) = 0;
+
+  const Parts parts_;
+  TaskGroup tasks_;
+
  private:
   Task<void> wake_up();
-  Task<Result<PeerConversation*>> open_chain();
+  Task<Result<PeerConversation*>> open_map_and_chain();
 
-  Parts parts_;
+  const std::string folder_;
   std::unique_ptr<DurableMap> map_;
   bool is_open_ = false, opening_ = false;
   Status opened_as_;  // what came of it
   WaitQueue opened_;
   PeerConnections connections_;
-  TaskGroup tasks_;
 };
 
 }  // namespace asterism::ledgers

@@ -9,8 +9,8 @@
 
 namespace asterism::ledgers {
 
-/// `Node` is made of `Parts`.
-template <typename Node, typename Parts>
+/// `Node` is a PeerNode.
+template <typename Node>
 class TestPeerNetwork {
  public:
   TestPeerNetwork(uint64_t seed, size_t count) : simulation(seed), count_(count) {
@@ -51,14 +51,14 @@ class TestPeerNetwork {
     bool is_ready = false;
 
     Machine(sim::Machine& m, std::function<std::vector<asterism::Address>()> neighbours)
-        : node(Parts{.executor = m.executor(),
-                     .clock = m.clock(),
-                     .random = m.random(),
-                     .disk = m.disk(),
-                     .network = m.network(),
-                     .log = m.log("node"),
-                     .neighbours = std::move(neighbours),
-                     .background_compaction = false}),
+        : node(typename Node::Parts{.executor = m.executor(),
+                                    .clock = m.clock(),
+                                    .random = m.random(),
+                                    .disk = m.disk(),
+                                    .network = m.network(),
+                                    .log = m.log("node"),
+                                    .neighbours = std::move(neighbours),
+                                    .background_compaction = false}),
           tasks(m.executor()) {
       EXPECT_TRUE(node.listen(m.address(port)));
       tasks.spawn([](Machine& self) -> Task<void> {

@@ -4,20 +4,6 @@
 
 namespace asterism::bitcoin {
 
-BitcoinNode::BitcoinNode(NodeParts parts)
-    : parts_(std::move(parts)),
-      node_({.executor = parts_.executor,
-             .clock = parts_.clock,
-             .random = parts_.random,
-             .disk = parts_.disk,
-             .network = parts_.network,
-             .log = parts_.log,
-             .neighbours = parts_.neighbours,
-             .map = {.directory = parts_.folder,
-                     .memory_bytes = parts_.memory_bytes,
-                     .background_compaction = parts_.background_compaction},
-             .open_chain = [this](DurableMap& map) { return open_chain(map); }}) {}
-
 Result<ledgers::PeerConversation*> BitcoinNode::open_chain(DurableMap& map) {
   TRY(chain_, Blockchain::open(map, parts_.clock, parts_.defects));
   peers_ = std::make_unique<Peers>(*chain_, parts_.clock, parts_.random.next(),

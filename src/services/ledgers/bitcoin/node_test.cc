@@ -7,7 +7,7 @@
 namespace asterism::bitcoin {
 namespace node_test {
 
-using Network = ledgers::TestPeerNetwork<BitcoinNode, NodeParts>;
+using Network = ledgers::TestPeerNetwork<BitcoinNode>;
 
 int64_t coins(const Blockchain& chain) {
   int64_t sum = 0;

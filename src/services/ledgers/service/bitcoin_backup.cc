@@ -46,7 +46,7 @@ Task<Status> BitcoinBackup::save(std::string, BackupWriter& out) {
   const Blockchain& chain = node_.chain();
   if (chain.failure()) co_return fail(*chain.failure());
   // The wallets, the pool and the tip are of one moment.
-  const std::unique_ptr<FrozenMap> map = node_.freeze();
+  const std::unique_ptr<FrozenMap> map = node_.map().freeze();
   const std::vector<std::string> wallets = server_.wallets().stored();
   std::map<uint64_t, Bytes> pool;
   for (const auto& [id, entry] : chain.pool().entries()) pool[entry.sequence] = encode_transaction(entry.transaction);

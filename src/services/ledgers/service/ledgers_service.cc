@@ -115,16 +115,16 @@ class LedgerService final : public Service, public NodeData {
  private:
   std::unique_ptr<mining::Node> make_miner() {
     return std::make_unique<mining::Node>(
-        mining::NodeParts{.executor = context_.executor,
-                          .clock = context_.clock,
-                          .random = context_.random,
-                          .disk = context_.disk,
-                          .network = context_.plain_clients,
-                          .log = context_.log.child("miner"),
-                          .neighbours = [this] { return neighbours(context_, miner_protocol); },
-                          .coinbase = coinbase_of(context_.self),
-                          .defects = context_.defects,
-                          .memory_bytes = context_.memory_bytes / 2});
+        PeerNode::Parts{.executor = context_.executor,
+                        .clock = context_.clock,
+                        .random = context_.random,
+                        .disk = context_.disk,
+                        .network = context_.plain_clients,
+                        .log = context_.log.child("miner"),
+                        .neighbours = [this] { return neighbours(context_, miner_protocol); },
+                        .defects = context_.defects,
+                        .memory_bytes = context_.memory_bytes / 2},
+        coinbase_of(context_.self));
   }
   NodeData& bitcoin_data() { return dynamic_cast<NodeData&>(*bitcoin_); }
   ServedChain& served() { return miner_ ? static_cast<ServedChain&>(*miner_) : chain_; }

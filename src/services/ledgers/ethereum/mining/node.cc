@@ -23,29 +23,11 @@ bool is_about_mining(const command::Configure& change) {
 
 }  // namespace
 
-Node::Node(NodeParts parts)
-    : ServedChain(parts.disk, parts.log),
-      parts_(std::move(parts)),
-      node_({.executor = parts_.executor,
-             .clock = parts_.clock,
-             .random = parts_.random,
-             .disk = parts_.disk,
-             .network = parts_.network,
-             .log = parts_.log,
-             .neighbours = parts_.neighbours,
-             .map = {.directory = parts_.folder,
-                     .memory_bytes = parts_.memory_bytes,
-                     .background_compaction = parts_.background_compaction},
-             .open_chain = [this](DurableMap& map) { return open_chain(map); }}),
-      tasks_(parts_.executor) {}
-
-void Node::stop() {
-  node_.stop();
-  tasks_.cancel();
-}
+Node::Node(Parts parts, Address coinbase)
+    : ServedChain(parts.disk, parts.log), PeerNode(std::move(parts), "ledgers/ethereum"), coinbase_(coinbase) {}
 
 Result<PeerConversation*> Node::open_chain(DurableMap& map) {
-  TRY(chain_, Blockchain::open(map, parts_.clock, parts_.coinbase, parts_.defects));
+  TRY(chain_, Blockchain::open(map, parts_.clock, coinbase_, parts_.defects));
   chain_->on_steps([this](const Blockchain::Steps&) { changed(); });
   chain_->on_transaction([this](const Pool::Entry&) { changed(); });
   peers_ = std::make_unique<Peers>(*chain_, parts_.clock, parts_.random.next(),
@@ -79,7 +61,7 @@ Task<void> Node::mine() {
     const Instant end = parts_.clock.now() + candidate_lasts;
     while (parts_.clock.now() < end && chain_->tip().id == header.parent_hash) {
       const bool found = search(header, attempts);
-      if (found && co_await node_.map().room()) (void)chain_->add(candidate->block);
+      if (found && co_await room()) (void)chain_->add(candidate->block);
       co_await sleep_for(rest);
     }
   }
@@ -89,7 +71,7 @@ Task<void> Node::mine() {
 Task<Result<Bytes>> Node::mine_now(command::Mine wanted) {
   if (wanted.interval_s > 0) co_return not_when_mined("blocks get the time at which they are mined");
   while (wanted.blocks > 0) {
-    CO_TRY_STATUS(co_await node_.map().room());
+    CO_TRY_STATUS(co_await room());
     CO_TRY(auto candidate, chain_->assemble());
     BlockHeader& header = candidate.block.header;
     bool found = false;
@@ -120,15 +102,15 @@ Task<Result<ServedChain::News>> Node::news_since(News known) {
 
 Task<Result<Bytes>> Node::ask(std::string method, Bytes parameters) {
   CO_TRY_STATUS(co_await open());
-  CO_TRY(Attempt answered, co_await answer_question({std::move(method), std::move(parameters), chain_->now_s()},
-                                                    node_.map(), [this] { return finished(node_.map().freeze()); }));
+  CO_TRY(Attempt answered, co_await answer_question({std::move(method), std::move(parameters), chain_->now_s()}, map(),
+                                                    [this] { return finished(map().freeze()); }));
   co_return std::get<Bytes>(std::move(answered));  // a mined chain has no source chain
 }
 
 /// A command's changes are on disk before it is answered.
 Task<Result<Bytes>> Node::propose(CommandKind what) {
   CO_TRY_STATUS(co_await open());
-  CO_TRY_STATUS(co_await node_.map().room());
+  CO_TRY_STATUS(co_await room());
   Result<Bytes> outcome;
   if (const auto* mine = std::get_if<command::Mine>(&what)) {
     outcome = co_await mine_now(*mine);
@@ -154,17 +136,17 @@ Task<Result<Bytes>> Node::propose(CommandKind what) {
   } else {
     co_return not_when_mined("a mined chain does not support snapshots, reverts or changes of accounts");
   }
-  if (outcome) CO_TRY_STATUS(co_await node_.map().durable());
+  if (outcome) CO_TRY_STATUS(co_await durable());
   co_return outcome;
 }
 
 Bytes Node::answer_here(RpcCall& call) {
-  if (call.method() == "net_peerCount") return encode_result(quantity(node_.connections().size()));
+  if (call.method() == "net_peerCount") return encode_result(quantity(connections().size()));
   if (call.method() != "asterism_setNetworkActive") return ServedChain::answer_here(call);
   call.expect_at_most(1);
   const bool is_active = call.yes_or_no(call.at(0));
   if (call.failure()) return encode_error(*call.failure());
-  node_.connections().cut_off(!is_active);
+  connections().cut_off(!is_active);
   return encode_result(json::value(is_active));
 }
 
@@ -174,7 +156,7 @@ void Node::report(MetricsPage& page) const {
     page.gauge(name, help, static_cast<double>(value));
   };
   gauge("asterism_ethereum_height", "Blocks of Ethereum's mined chain after the first.", chain_->tip().height);
-  gauge("asterism_ethereum_peers", "Connections to other nodes of Ethereum's mined chain.", node_.connections().size());
+  gauge("asterism_ethereum_peers", "Connections to other nodes of Ethereum's mined chain.", connections().size());
   gauge("asterism_ethereum_pool_transactions", "Transactions that wait for a block of it.", chain_->pool().size());
 }
 

@@ -7,7 +7,7 @@
 namespace asterism::ledgers::mining {
 namespace node_test {
 
-class Network : public TestPeerNetwork<Node, NodeParts> {
+class Network : public TestPeerNetwork<Node> {
  public:
   using TestPeerNetwork::TestPeerNetwork;
 
