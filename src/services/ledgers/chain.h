@@ -153,6 +153,25 @@ class Chain {
   /// The chain's block at this height; nullptr above the tip.
   const Node* at(uint64_t height) const { return height < connected_.size() ? connected_[height].node : nullptr; }
 
+  /// Returns ids by which a peer finds the last block that it shares with this chain: the latest ten blocks, then ever
+  /// fewer, and the first.
+  std::vector<Hash> locator() const {
+    constexpr size_t dense = 10;
+    std::vector<Hash> ids;
+    for (uint64_t height = tip().height, step = 1; height > 0; height -= std::min(height, step)) {
+      ids.push_back(at(height)->id);
+      if (ids.size() > dense) step *= 2;
+    }
+    ids.push_back(at(0)->id);
+    return ids;
+  }
+  /// Returns the first block of a peer's locator that is in this chain, or else the chain's first block.
+  const Node& last_common(const std::vector<Hash>& ids) const {
+    for (const Hash& id : ids)
+      if (const Node* node = find(id); node != nullptr && at(node->height) == node) return *node;
+    return *at(0);
+  }
+
   static Steps steps_between(const Node* from, const Node* to) {
     Steps steps;
     while (from != to) {

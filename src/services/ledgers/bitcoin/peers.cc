@@ -282,27 +282,6 @@ void Peers::take(Id id, const NotFound& missing) {
   }
 }
 
-/// The latest ten blocks, then ever fewer, and the first.
-Locator Peers::locator() const {
-  constexpr size_t dense = 10;
-  Locator locator;
-  uint64_t height = chain_.tip().height, step = 1;
-  for (; height > 0; height -= std::min(height, step)) {
-    locator.known.push_back(chain_.tree().at(height)->id);
-    if (locator.known.size() > dense) step *= 2;
-  }
-  locator.known.push_back(chain_.tree().at(0)->id);
-  return locator;
-}
-
-const BlockNode& Peers::last_common(const Locator& locator) const {
-  for (const Hash& id : locator.known) {
-    const BlockNode* node = chain_.tree().find(id);
-    if (node != nullptr && chain_.has(*node)) return *node;
-  }
-  return *chain_.tree().at(0);
-}
-
 /// Nodes that have much to learn themselves do not answer. So only peers that should know more are waited for.
 void Peers::ask_headers(Id id) {
   Peer& peer = peers_.at(id);
@@ -310,14 +289,16 @@ void Peers::ask_headers(Id id) {
   const bool is_ahead = peer.version->height > static_cast<int64_t>(chain_.tip().height);
   peer.headers_asked = peer.announced || peer.more_after || is_ahead;
   peer.announced.reset();
-  GetHeaders message{locator()};
+  GetHeaders message;
+  message.known = chain_.tree().locator();
   if (peer.more_after) message.known.insert(message.known.begin(), *std::exchange(peer.more_after, {}));
   send(id, std::move(message));
 }
 
 void Peers::take(Id id, const GetHeaders& locator) {
   Headers answer;
-  for (uint64_t height = last_common(locator).height + 1; answer.headers.size() < headers_max; ++height) {
+  const BlockNode& common = chain_.tree().last_common(locator.known);
+  for (uint64_t height = common.height + 1; answer.headers.size() < headers_max; ++height) {
     const BlockNode* node = chain_.tree().at(height);
     if (node == nullptr) break;
     answer.headers.push_back(node->block.header);
@@ -328,7 +309,8 @@ void Peers::take(Id id, const GetHeaders& locator) {
 
 void Peers::take(Id id, const GetBlocks& locator) {
   Inv answer;
-  for (uint64_t height = last_common(locator).height + 1; answer.items.size() < blocks_listed_max; ++height) {
+  const BlockNode& common = chain_.tree().last_common(locator.known);
+  for (uint64_t height = common.height + 1; answer.items.size() < blocks_listed_max; ++height) {
     const BlockNode* node = chain_.tree().at(height);
     if (node == nullptr || node->id == locator.stop) break;
     answer.items.push_back({.type = InventoryItem::block, .id = node->id});

@@ -108,8 +108,6 @@ class Peers final : public ledgers::PeerConversation {
   void take(Id id, const GetAddr&);
   void take(Id id, const GetPool&);
 
-  Locator locator() const;
-  const BlockNode& last_common(const Locator& locator) const;
   void ask_headers(Id id);
   void add_wanted(Id id, const Headers& headers);
   void ask_transactions(Id id);

@@ -5,19 +5,6 @@ namespace {
 
 constexpr size_t transactions_bytes = 256 << 10;  // of one message, about
 
-/// The latest ten blocks, then ever fewer, and the first.
-std::vector<Hash> known_blocks(const Blockchain& chain) {
-  constexpr size_t dense = 10;
-  std::vector<Hash> known;
-  uint64_t height = chain.tip().height, step = 1;
-  for (; height > 0; height -= std::min(height, step)) {
-    known.push_back(chain.tree().at(height)->id);
-    if (known.size() > dense) step *= 2;
-  }
-  known.push_back(chain.tree().at(0)->id);
-  return known;
-}
-
 }  // namespace
 
 Peers::Peers(Blockchain& chain, const Clock& clock, uint64_t nonce, std::function<void(Id)> wake)
@@ -171,7 +158,7 @@ void Peers::ask_for_blocks() {
   Peer& peer = peers_.at(best);
   peer.asked = clock_.now();
   peer.blocks_taken = 0;
-  GetBlocks message{known_blocks(chain_)};
+  GetBlocks message{chain_.tree().locator()};
   if (peer.latest) message.known.insert(message.known.begin(), *peer.latest);
   send(best, std::move(message));
 }
@@ -180,14 +167,8 @@ void Peers::take(Id id, const GetBlocks& wanted) {
   Peer& peer = peers_.at(id);
   if (wanted.known.size() > known_max || peer.is_answered)
     return drop(id, {ErrorCode::overloaded, "it asks for too much at once"});
-  const BlockNode* common = chain_.tree().at(0);
-  for (const Hash& hash : wanted.known) {
-    const BlockNode* node = chain_.tree().find(hash);
-    if (node == nullptr || !chain_.has(*node)) continue;
-    common = node;
-    break;
-  }
-  for (uint64_t height = common->height + 1; peer.blocks.size() < blocks_answered_max; ++height) {
+  const BlockNode& common = chain_.tree().last_common(wanted.known);
+  for (uint64_t height = common.height + 1; peer.blocks.size() < blocks_answered_max; ++height) {
     const BlockNode* node = chain_.tree().at(height);
     if (node == nullptr) break;
     peer.blocks.push_back(node->id);
