@@ -10,12 +10,6 @@ constexpr size_t word_bytes = 32;
 
 bool is_dynamic(std::string_view type) { return type == "string" || type == "bytes"; }
 
-/// The size behind a type's name: 32 in bytes32. 0 where it is no such type.
-size_t size_in(std::string_view type, std::string_view name) {
-  if (!type.starts_with(name)) return 0;
-  return parse_uint256(type.substr(name.size())).value_or(0).saturated();
-}
-
 /// The types between the first parentheses of a text, which is cut behind them.
 Result<std::vector<std::string>> take_types(std::string_view& text) {
   const size_t open = text.find('('), close = text.find(')');
@@ -41,7 +35,7 @@ Result<Bytes> encode_value(const std::string& type, const std::string& text) {
     if (text != "true" && text != "false") return refuse();
     return Bytes(to_hash(text == "true" ? 1 : 0).view());
   }
-  if (size_in(type, "uint") != 0 || size_in(type, "int") != 0) {
+  if (abi_size(type, "uint") != 0 || abi_size(type, "int") != 0) {
     const bool negative = text.starts_with('-') && type.starts_with("int");
     const auto value = parse_uint256(std::string_view(text).substr(negative ? 1 : 0));
     if (!value) return refuse();
@@ -51,20 +45,10 @@ Result<Bytes> encode_value(const std::string& type, const std::string& text) {
   if (!text.starts_with("0x") || !from_hex(std::string_view(text).substr(2), bytes)) return refuse();
   if (type == "bytes") return bytes;
   if (type == "address" && bytes.size() == sizeof(Address::bytes)) return bytes.insert(0, 12, '\0');
-  if (const size_t size = size_in(type, "bytes"); size == 0 || size > word_bytes || bytes.size() != size)
+  if (const size_t size = abi_size(type, "bytes"); size == 0 || size > word_bytes || bytes.size() != size)
     return refuse();
   bytes.resize(word_bytes);
   return bytes;
-}
-
-std::string to_text(const std::string& type, BytesView value) {
-  if (type == "string") return std::string(value);
-  if (type == "bytes") return "0x" + to_hex(value);
-  const uint256 number = load_uint256(value.data());
-  if (type == "bool") return number ? "true" : "false";
-  if (type == "address") return to_checksummed(to_address(number));
-  if (type.starts_with("bytes")) return "0x" + to_hex(value.substr(0, std::min(size_in(type, "bytes"), word_bytes)));
-  return type.starts_with("int") && number.is_negative() ? "-" + to_decimal(-number) : to_decimal(number);
 }
 
 }  // namespace
@@ -98,19 +82,10 @@ Result<std::vector<std::string>> decode_results(std::string_view signature, Byte
   std::vector<std::string> results;
   if (signature.empty()) return results;
   TRY(const std::vector<std::string> types, take_types(signature));
-  const auto malformed =
-      fail(ErrorCode::invalid_argument, "the contract returned something else: 0x{}", to_hex(output));
-  if (output.size() < word_bytes * types.size()) return malformed;
   for (size_t i = 0; i < types.size(); ++i) {
-    BytesView value = output.substr(word_bytes * i, word_bytes);
-    if (is_dynamic(types[i])) {
-      const uint64_t place = load_uint256(value.data()).saturated();
-      if (place > output.size() - word_bytes) return malformed;
-      const uint64_t size = load_uint256(output.data() + place).saturated();
-      if (size > output.size() - word_bytes - place) return malformed;
-      value = output.substr(place + word_bytes, size);
-    }
-    results.push_back(to_text(types[i], value));
+    const std::optional<std::string> text = abi_text(output, i, types[i]);
+    if (!text) return fail(ErrorCode::invalid_argument, "the contract returned something else: 0x{}", to_hex(output));
+    results.push_back(*text);
   }
   return results;
 }

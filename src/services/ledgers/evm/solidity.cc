@@ -89,21 +89,6 @@ std::unordered_map<uint32_t, Types> make_overloads() {
   return overloads;
 }
 
-std::optional<std::string> abi_text(const Arguments& arguments, uint64_t offset, const std::string& type) {
-  if (type == "string" || type == "bytes") {
-    const auto bytes = arguments.bytes(offset);
-    if (!bytes) return std::nullopt;
-    return type == "string" ? std::string(*bytes) : "0x" + to_hex(*bytes);
-  }
-  const auto word = arguments.word(offset);
-  if (!word) return std::nullopt;
-  if (type == "bool") return *word ? "true" : "false";
-  if (type == "address") return to_checksummed(to_address(*word));
-  if (type == "int256" && word->is_negative()) return "-" + to_decimal(-*word);
-  if (type.starts_with("bytes")) return "0x" + to_hex(to_hash(*word).view().substr(0, std::stoul(type.substr(5))));
-  return to_decimal(*word);
-}
-
 /// A first text may name places for those that follow: %s, %d, %i and %o. The rest comes after it.
 std::string join(const std::vector<std::string>& texts, bool first_is_format) {
   if (texts.empty()) return "";
@@ -127,6 +112,28 @@ std::string join(const std::vector<std::string>& texts, bool first_is_format) {
 
 }  // namespace
 
+size_t abi_size(std::string_view type, std::string_view name) {
+  if (!type.starts_with(name)) return 0;
+  return parse_uint256(type.substr(name.size())).value_or(0).saturated();
+}
+
+std::optional<std::string> abi_text(BytesView encoded, size_t index, std::string_view type) {
+  const Arguments arguments(encoded);
+  const uint64_t offset = 32 * index;
+  if (type == "string" || type == "bytes") {
+    const auto bytes = arguments.bytes(offset);
+    if (!bytes) return std::nullopt;
+    return type == "string" ? std::string(*bytes) : "0x" + to_hex(*bytes);
+  }
+  const auto word = arguments.word(offset);
+  if (!word) return std::nullopt;
+  if (type == "bool") return *word ? "true" : "false";
+  if (type == "address") return to_checksummed(to_address(*word));
+  if (type.starts_with("int") && word->is_negative()) return "-" + to_decimal(-*word);
+  if (type.starts_with("bytes")) return "0x" + to_hex(to_hash(*word).view().substr(0, abi_size(type, "bytes")));
+  return to_decimal(*word);
+}
+
 std::optional<std::string> revert_reason(BytesView output) {
   if (output.size() < selector_bytes) return std::nullopt;
   const auto selector = load_big_endian<uint32_t>(output.data());
@@ -146,10 +153,9 @@ std::optional<std::string> console_line(BytesView input) {
   const auto found = overloads.find(load_big_endian<uint32_t>(input.data()));
   if (found == overloads.end()) return std::nullopt;
   const Types& types = found->second;
-  const Arguments arguments(input.substr(selector_bytes));
   std::vector<std::string> texts;
   for (size_t i = 0; i < types.size(); ++i) {
-    const auto text = abi_text(arguments, 32 * i, types[i]);
+    const auto text = abi_text(input.substr(selector_bytes), i, types[i]);
     if (!text) return std::nullopt;
     texts.push_back(*text);
   }

@@ -7,6 +7,11 @@
 
 namespace asterism::ledgers {
 
+/// The size behind a type's name: 32 in bytes32. 0 where it is no such type.
+size_t abi_size(std::string_view type, std::string_view name);
+/// Returns one of a list of values in the contract ABI's encoding, as text. Nothing where the bytes lack it.
+std::optional<std::string> abi_text(BytesView encoded, size_t index, std::string_view type);
+
 /// The message of require() and revert(), or what a panic means. Nothing for custom errors, which only their contract's
 /// interface explains.
 std::optional<std::string> revert_reason(BytesView output);
