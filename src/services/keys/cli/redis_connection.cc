@@ -5,6 +5,7 @@
 #include "engine/runtime/io.h"
 #include "engine/runtime/real/named_network.h"
 #include "engine/runtime/timeout.h"
+#include "front/clients/stream_tasks.h"
 #include "front/command/printable.h"
 #include "services/keys/resp/request.h"
 
@@ -14,14 +15,6 @@ namespace {
 
 constexpr Duration redis_connect_limit = 10s;
 constexpr size_t redis_read_bytes = 256 << 10, redis_line_bytes_max = 4096, redis_replies_bytes_max = 16 << 20;
-
-Task<Result<std::unique_ptr<Stream>>> connect_to_redis(Network& network, const Address& address) {
-  co_return co_await connect(network, address);
-}
-
-Task<Result<Bytes>> read_from_redis(Stream& stream) { co_return co_await read(stream, redis_read_bytes); }
-
-Task<Status> write_to_redis(Stream& stream, Bytes bytes) { co_return co_await write(stream, Buffer(std::move(bytes))); }
 
 std::unexpected<Error> lost_redis(const Error& error) {
   return fail(ErrorCode::unavailable, "the connection to Redis is lost: {}", error.message);
@@ -44,7 +37,7 @@ RedisConnection::RedisConnection(RealCore& core, ServerUrl url)
 Task<Status> RedisConnection::open() {
   stream_.reset();
   unread_.clear();
-  auto stream = co_await with_timeout(redis_connect_limit, connect_to_redis(*network_, url_.address));
+  auto stream = co_await with_timeout(redis_connect_limit, connect_stream(*network_, url_.address));
   if (!stream)
     co_return fail(ErrorCode::unavailable, "no Redis answers at {}: {}", url_.address.to_string(),
                    stream.error().message);
@@ -61,12 +54,12 @@ Task<Status> RedisConnection::send(std::vector<KeysCommand> commands) {
   Bytes requests;
   for (const KeysCommand& command : commands)
     keys::resp::write_request(std::vector<BytesView>(command.begin(), command.end()), requests);
-  const Status sent = co_await with_timeout(silence_limit, write_to_redis(*stream_, std::move(requests)));
+  const Status sent = co_await with_timeout(silence_limit, write_all(*stream_, Buffer(std::move(requests))));
   co_return sent ? Status() : lost_redis(sent.error());
 }
 
 Task<Status> RedisConnection::receive() {
-  const Result<Bytes> bytes = co_await with_timeout(silence_limit, read_from_redis(*stream_));
+  const Result<Bytes> bytes = co_await with_timeout(silence_limit, read_some(*stream_, redis_read_bytes));
   if (!bytes) co_return lost_redis(bytes.error());
   if (bytes->empty())
     co_return fail(ErrorCode::unavailable, "Redis has closed the connection{}",

@@ -1,4 +1,5 @@
 #include "services/log/kafka/client.h"
+#include "front/clients/stream_tasks.h"
 #include "services/log/kafka/messages/api.h"
 
 namespace asterism::kafka {
@@ -11,10 +12,7 @@ constexpr uint32_t answer_bytes_max = 256 << 20;
 }  // namespace
 
 Task<Result<std::unique_ptr<KafkaClient>>> KafkaClient::connect(Network& network, Address address, Instant deadline) {
-  auto dial = [](Network& to, Address whom) -> Task<Result<std::unique_ptr<Stream>>> {
-    co_return co_await asterism::connect(to, whom);
-  };
-  CO_TRY(auto stream, co_await with_deadline(deadline, dial(network, std::move(address))));
+  CO_TRY(auto stream, co_await with_deadline(deadline, connect_stream(network, std::move(address))));
   co_return std::unique_ptr<KafkaClient>(new KafkaClient(std::move(stream)));
 }
 
