@@ -41,26 +41,13 @@ Task<void> CompactedLoad::set_up() {
   configs = {{"cleanup.policy", "compact"}, {"segment.bytes", "16384"}, {"min.cleanable.dirty.ratio", "0.2"}};
   if (by_lag_) configs.push_back({"max.compaction.lag.ms", "1"});
   if (tombstones_expire_) configs.push_back({"delete.retention.ms", "500"});
-  for (const Instant until = cluster_.simulation().now() + compacted_limit; cluster_.simulation().now() < until;) {
-    const auto response = co_await session.ask<kafka::CreateTopicsResponse>(session.some_node(), request);
-    const kafka::Error error = response ? response->topics.at(0).error : kafka::Error::request_timed_out;
-    if (error == kafka::Error::none || error == kafka::Error::topic_already_exists) co_return;
-    co_await sleep_for(100ms);
-  }
-  verdict_.fail("the compacted topic cannot be created");
+  if (!co_await session.create_topics(request, cluster_.simulation().now() + compacted_limit))
+    verdict_.fail("the compacted topic cannot be created");
 }
 
 void CompactedLoad::start() {
   for (size_t i = 0; i < keyed_producers; ++i) add_client(i, produce(i));
   for (size_t i = 0; i < state_consumers; ++i) add_client(i, consume(i));
-}
-
-Task<void> CompactedLoad::find_leader(KafkaSession& session) {
-  co_await sleep_for(sim::random_between(session.random, 10ms, 200ms));
-  const auto response = co_await session.describe(session.some_node(), compacted_topic);
-  if (!response) co_return;
-  for (const auto& partition : response->topics.at(0).partitions)
-    if (partition.leader_id > 0) leader_ = static_cast<size_t>(partition.leader_id) - 1;
 }
 
 Task<void> CompactedLoad::produce(size_t producer) {
@@ -75,7 +62,8 @@ Task<void> CompactedLoad::produce(size_t producer) {
     kafka::number_batch(batch, static_cast<int64_t>(producer), 0, sequence);
     sequence += static_cast<int32_t>(records.size());
     std::optional<int64_t> offset;
-    while (!verdict_.failed() && !(offset = co_await send(session, batch))) co_await find_leader(session);
+    while (!verdict_.failed() && !(offset = co_await send(session, batch)))
+      co_await session.find_leaders(compacted_topic, leaders_);
     if (!offset) break;
     for (kafka::Record& record : records) {
       record.offset = (*offset)++;
@@ -88,15 +76,10 @@ Task<void> CompactedLoad::produce(size_t producer) {
 
 /// The offset of its first record; none if it must be sent again.
 Task<std::optional<int64_t>> CompactedLoad::send(KafkaSession& session, const Bytes& batch) {
-  kafka::ProduceRequest request;
-  request.acks = -1;
-  request.timeout_ms = static_cast<int32_t>(compacted_patience / 1ms);
-  request.topics.push_back({compacted_topic, {{0, {{BytesView(batch)}}}}});
-  const auto response = co_await session.ask<kafka::ProduceResponse>(leader_, std::move(request));
-  if (!response) co_return std::nullopt;
-  const auto& answered = response->topics.at(0).partitions.at(0);
-  if (answered.error == kafka::Error::out_of_order_sequence_number) verdict_.fail("a batch was out of sequence");
-  co_return answered.error == kafka::Error::none ? std::optional(answered.base_offset) : std::nullopt;
+  const auto answered = co_await session.produce(leaders_[0], compacted_topic, 0, batch, compacted_patience);
+  if (!answered) co_return std::nullopt;
+  if (answered->error == kafka::Error::out_of_order_sequence_number) verdict_.fail("a batch was out of sequence");
+  co_return answered->error == kafka::Error::none ? std::optional(answered->base_offset) : std::nullopt;
 }
 
 /// It pauses, so that compactions overtake it.
@@ -118,35 +101,31 @@ Task<bool> CompactedLoad::read_on(KafkaSession& session, Reading& reading, bool 
   request.min_bytes = 1;
   const auto max_bytes = static_cast<int32_t>(session.random.between(1, 20'000));
   request.topics.push_back({compacted_topic, {}, {{.fetch_offset = reading.position, .max_bytes = max_bytes}}});
-  const size_t node = from_any_node ? session.some_node() : leader_;
+  const size_t node = from_any_node ? session.some_node() : leaders_[0];
   const auto response = co_await session.ask<kafka::FetchResponse>(node, request, KafkaSession::fetch_version);
   const auto* answered = response ? &response->topics.at(0).partitions.at(0) : nullptr;
   if (answered != nullptr && answered->error == kafka::Error::offset_out_of_range)
     verdict_.fail(fmt::format("the compacted topic has no offset {} any more", reading.position));
   if (answered == nullptr || answered->error != kafka::Error::none) {
-    co_await find_leader(session);
+    co_await session.find_leaders(compacted_topic, leaders_);
     co_return false;
   }
-  for (const BytesView batches : answered->records.pieces) take(batches, reading);
+  take(answered->records, reading);
   reading.compacted_bound = std::max(reading.compacted_bound, answered->high_watermark);
   co_return reading.position >= reading.compacted_bound;
 }
 
-void CompactedLoad::take(BytesView batches, Reading& reading) {
-  while (!batches.empty()) {
-    const auto records = kafka::read_records(batches);
-    if (!records) return verdict_.fail("a consumer got " + records.error().to_string());
-    const kafka::RecordBatch header = *kafka::read_batch_header(batches);
+void CompactedLoad::take(const kafka::Records& fetched, Reading& reading) {
+  for (const auto& [header, records] : decode_fetched(fetched, verdict_)) {
     if (header.base_offset > reading.position || header.next_offset() <= reading.position)
       return verdict_.fail(fmt::format("a fetch of offset {} got a batch at {}", reading.position, header.base_offset));
-    for (const kafka::Record& record : *records) {
+    for (const kafka::Record& record : records) {
       if (record.offset < reading.position) continue;
       see(record);
       apply_record(record, reading.state);
       ++reading.records;
     }
     reading.position = header.next_offset();
-    batches.remove_prefix(header.bytes);
   }
 }
 

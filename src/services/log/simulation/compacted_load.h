@@ -27,12 +27,11 @@ class CompactedLoad : public Workload {
     size_t records = 0;
   };
 
-  Task<void> find_leader(KafkaSession& session);
   Task<void> produce(size_t producer);
   Task<std::optional<int64_t>> send(KafkaSession& session, const Bytes& batch);
   Task<void> consume(size_t consumer);
   Task<bool> read_on(KafkaSession& session, Reading& reading, bool from_any_node);
-  void take(BytesView batches, Reading& reading);
+  void take(const kafka::Records& fetched, Reading& reading);
   void see(const kafka::Record& record);
   void check_readings();
   Task<Reading> read_all(KafkaSession& session);
@@ -40,7 +39,7 @@ class CompactedLoad : public Workload {
   const uint64_t keys_;
   const bool by_lag_;             // else by the ratio of dirty bytes
   const bool tombstones_expire_;  // during the run
-  size_t leader_ = 0;
+  std::array<size_t, 1> leaders_{};
   std::map<int64_t, kafka::Record> records_;  // that were acknowledged or read, by offset
   int64_t acknowledged_ = 0;
   std::vector<Reading> ended_;  // that had reached the end

@@ -68,15 +68,8 @@ class EmergencyTopics final : public EmergencyWorkload {
 
 Task<void> EmergencyTopics::set_up() {
   KafkaSession client = session(0);
-  const auto exists = [](const auto& topic) {
-    return topic.error == kafka::Error::none || topic.error == kafka::Error::topic_already_exists;
-  };
-  while (true) {
-    const kafka::CreateTopicsRequest request{.topics = topics_, .timeout_ms = 1000};
-    const auto response = co_await client.ask<kafka::CreateTopicsResponse>(client.some_node(), request);
-    if (response && std::ranges::all_of(response->topics, exists)) co_return;
-    co_await sleep_for(100ms);
-  }
+  const kafka::CreateTopicsRequest request{.topics = topics_, .timeout_ms = 1000};
+  (void)co_await client.create_topics(request, Instant::never());
 }
 
 Task<void> EmergencyTopics::find_leader(KafkaSession& session, Partition& partition, std::optional<size_t> asked) {
@@ -93,13 +86,10 @@ Task<std::optional<int64_t>> EmergencyTopics::produce(KafkaSession& session, Par
   kafka::Record record;
   record.value = fmt::format("{} {}", number, std::string(bytes, 'x'));
   const Bytes batch = kafka::write_batch({record});
-  kafka::ProduceRequest request;
-  request.acks = -1;
-  request.timeout_ms = emergency_patience / 1ms;
-  request.topics.push_back({partition.topic, {{partition.index, {{BytesView(batch)}}}}});
-  const auto response = co_await session.ask<kafka::ProduceResponse>(partition.leader, std::move(request));
-  if (!response || response->topics.at(0).partitions.at(0).error != kafka::Error::none) co_return std::nullopt;
-  partition.records.push_back({response->topics[0].partitions[0].base_offset, number, now()});
+  const auto answered =
+      co_await session.produce(partition.leader, partition.topic, partition.index, batch, emergency_patience);
+  if (!answered || answered->error != kafka::Error::none) co_return std::nullopt;
+  partition.records.push_back({answered->base_offset, number, now()});
   co_return partition.records.back().offset;
 }
 
@@ -121,14 +111,8 @@ Task<bool> EmergencyTopics::fetch(KafkaSession& session, Partition& partition, i
       co_await session.ask<kafka::FetchResponse>(partition.leader, std::move(request), KafkaSession::fetch_version);
   if (!response || response->topics.empty()) co_return false;
   const auto& answered = response->topics[0].partitions.at(0);
-  for (BytesView rest : answered.records.pieces) {
-    for (; !rest.empty(); rest.remove_prefix(kafka::read_batch_header(rest)->bytes)) {
-      const auto records = kafka::read_records(rest);
-      if (!records) verdict_.fail("a consumer got " + records.error().to_string());
-      if (!records) co_return false;
-      for (const kafka::Record& record : *records) into[record.offset] = std::stoull(record.value.value());
-    }
-  }
+  for (const FetchedBatch& batch : decode_fetched(answered.records, verdict_))
+    for (const kafka::Record& record : batch.records) into[record.offset] = std::stoull(record.value.value());
   co_return answered.error == kafka::Error::none || answered.error == kafka::Error::offset_out_of_range;
 }
 

@@ -56,19 +56,7 @@ void ShareLoad::start() {
 }
 
 Task<void> ShareLoad::find_leaders(KafkaSession& session) {
-  co_await sleep_for(sim::random_between(session.random, 10ms, 200ms));
-  const auto response = co_await session.describe(session.some_node(), shared_topic);
-  if (!response || response->topics.at(0).error != kafka::Error::none) co_return;
-  topic_id_ = response->topics[0].id;
-  for (const auto& each : response->topics[0].partitions)
-    if (each.leader_id > 0) leaders_.at(static_cast<size_t>(each.index)) = static_cast<size_t>(each.leader_id) - 1;
-}
-
-Task<std::optional<size_t>> ShareLoad::find_coordinator(KafkaSession& session) {
-  const kafka::FindCoordinatorRequest request{.kind = kafka::CoordinatorKind::group, .keys = {sharing_group}};
-  const auto response = co_await session.ask<kafka::FindCoordinatorResponse>(session.some_node(), request);
-  if (!response || response->coordinators.at(0).error != kafka::Error::none) co_return std::nullopt;
-  co_return static_cast<size_t>(response->coordinators[0].node_id) - 1;
+  if (const auto id = co_await session.find_leaders(shared_topic, leaders_)) topic_id_ = *id;
 }
 
 Task<void> ShareLoad::produce(size_t partition) {
@@ -78,14 +66,9 @@ Task<void> ShareLoad::produce(size_t partition) {
     const kafka::Record record{.key = {}, .value = Bytes(100, 't'), .headers = {}};
     const auto count = static_cast<int64_t>(session.random.between(1, 5));
     const Bytes batch = kafka::write_batch(std::vector(static_cast<size_t>(count), record));
-    const kafka::ProduceRequest request{
-        .transactional_id = {},
-        .acks = -1,
-        .timeout_ms = 1'000,
-        .topics = {{shared_topic, {{static_cast<int32_t>(partition), {{BytesView(batch)}}}}}}};
-    const auto response = co_await session.ask<kafka::ProduceResponse>(leaders_[partition], request);
-    const auto* answered = response ? &response->topics.at(0).partitions.at(0) : nullptr;
-    if (answered == nullptr || answered->error != kafka::Error::none) {
+    const auto answered =
+        co_await session.produce(leaders_[partition], shared_topic, static_cast<int32_t>(partition), batch, 1s);
+    if (!answered || answered->error != kafka::Error::none) {
       co_await find_leaders(session);
       continue;
     }
@@ -108,7 +91,8 @@ Task<void> ShareLoad::consume(size_t number) {
 /// Over a connection of its own, since the member's session ends with its connection.
 Task<void> ShareLoad::heartbeat(Member& member) {
   KafkaSession session(cluster_, member.client, member.session.random.next(), share_patience, operations_);
-  const std::optional<size_t> coordinator = co_await find_coordinator(session);
+  const std::optional<size_t> coordinator =
+      co_await session.find_coordinator(kafka::CoordinatorKind::group, sharing_group);
   member.heartbeat_at = now() + 4s;
   if (!coordinator) co_return;
   kafka::ShareGroupHeartbeatRequest request{
@@ -189,13 +173,8 @@ void ShareLoad::confirm(const Member& member, const kafka::ShareSessionRequest& 
 
 void ShareLoad::take(Member& member, const kafka::ShareFetchResponse::Partition& answered, Instant asked_at) {
   std::set<int64_t> sent;
-  for (BytesView batches : answered.records.pieces)
-    while (!batches.empty()) {
-      const auto records = kafka::read_records(batches);
-      if (!records) return verdict_.fail("a member of a share group got " + records.error().to_string());
-      for (const kafka::Record& record : *records) sent.insert(record.offset);
-      batches.remove_prefix(kafka::read_batch_header(batches)->bytes);
-    }
+  for (const FetchedBatch& batch : decode_fetched(answered.records, verdict_))
+    for (const kafka::Record& record : batch.records) sent.insert(record.offset);
   for (const log::AcquiredRange& range : answered.acquired)
     for (int64_t offset = range.first; offset <= range.last; ++offset) {
       const auto fail = [&](std::string_view what) {
@@ -212,7 +191,8 @@ void ShareLoad::take(Member& member, const kafka::ShareFetchResponse::Partition&
 }
 
 Task<bool> ShareLoad::is_drained(KafkaSession& session) {
-  const std::optional<size_t> coordinator = co_await find_coordinator(session);
+  const std::optional<size_t> coordinator =
+      co_await session.find_coordinator(kafka::CoordinatorKind::group, sharing_group);
   if (!coordinator) co_return false;
   const kafka::DescribeShareGroupOffsetsRequest request{{{sharing_group}}};
   const auto response = co_await session.ask<kafka::DescribeShareGroupOffsetsResponse>(*coordinator, request);

@@ -42,7 +42,6 @@ class ShareLoad : public Workload {
   Instant now() const { return cluster_.simulation().now(); }
   Task<void> configure(KafkaSession& session);
   Task<void> find_leaders(KafkaSession& session);
-  Task<std::optional<size_t>> find_coordinator(KafkaSession& session);
   Task<void> produce(size_t partition);
   Task<void> consume(size_t number);
   Task<void> step(Member& member);

@@ -79,23 +79,10 @@ Task<void> TopicLoad::set_up() { co_await create(first_topic, plan_.partitions, 
 
 Task<void> TopicLoad::create(const char* topic, uint32_t partitions, int16_t copies) {
   Session session(*this, 0);
-  const Instant until = cluster_.simulation().now() + topic_set_up_limit;
-  std::string why;
-  while (cluster_.simulation().now() < until) {
-    kafka::CreateTopicsRequest request;
-    request.topics.push_back({topic, static_cast<int32_t>(partitions), copies, {}, {}});
-    request.timeout_ms = 5'000;
-    auto response = co_await session.ask<kafka::CreateTopicsResponse>(session.some_node(), std::move(request));
-    if (response && response->topics.size() == 1) {
-      const Error error = response->topics[0].error;
-      if (error == Error::none || error == Error::topic_already_exists) co_return;
-      why = response->topics[0].error_message.value_or("");
-    } else if (!response) {
-      why = response.error().to_string();
-    }
-    co_await sleep_for(100ms);
-  }
-  verdict_.fail("the topic cannot be created: " + why);
+  const kafka::CreateTopicsRequest request{.topics = {{topic, static_cast<int32_t>(partitions), copies, {}, {}}},
+                                           .timeout_ms = 5'000};
+  const Status created = co_await session.create_topics(request, cluster_.simulation().now() + topic_set_up_limit);
+  if (!created) verdict_.fail("the topic cannot be created: " + created.error().to_string());
 }
 
 void TopicLoad::start() {
@@ -145,13 +132,10 @@ Task<void> TopicLoad::change_late() {
 
 /// False: it must be sent again.
 Task<bool> TopicLoad::send(Session& session, size_t partition, const Bytes& batch) {
-  kafka::ProduceRequest request;
-  request.acks = -1;
-  request.timeout_ms = static_cast<int32_t>(plan_.patience / 1ms);
-  request.topics.push_back({place(partition).topic, {{place(partition).partition, {{BytesView(batch)}}}}});
-  auto response = co_await session.ask<kafka::ProduceResponse>(leaders_[partition], std::move(request));
-  if (!response || response->topics.size() != 1 || response->topics[0].partitions.size() != 1) co_return false;
-  switch (const Error error = response->topics[0].partitions[0].error) {
+  const auto [topic, index] = place(partition);
+  const auto answered = co_await session.produce(leaders_[partition], topic, index, batch, plan_.patience);
+  if (!answered) co_return false;
+  switch (const Error error = answered->error) {
     case Error::none:
       co_return true;
     case Error::not_leader_or_follower:
@@ -202,23 +186,15 @@ Task<bool> TopicLoad::read_on(Session& session, size_t partition, uint64_t& posi
   if (answered.error == Error::offset_out_of_range)
     verdict_.fail(fmt::format("partition {} has no offset {} any more", partition, position));
   if (answered.error != Error::none) co_return false;
-  for (BytesView rest : answered.records.pieces) {
-    while (!rest.empty()) {
-      const auto records = kafka::read_records(rest);
-      if (!records) {
-        verdict_.fail("a consumer got " + records.error().to_string());
+  for (const FetchedBatch& batch : decode_fetched(answered.records, verdict_)) {
+    for (const kafka::Record& record : batch.records) {
+      if (static_cast<uint64_t>(record.offset) < position) continue;
+      if (static_cast<uint64_t>(record.offset) > position) {
+        verdict_.fail(fmt::format("partition {} has no record {}", partition, position));
         co_return false;
       }
-      for (const kafka::Record& record : *records) {
-        if (static_cast<uint64_t>(record.offset) < position) continue;
-        if (static_cast<uint64_t>(record.offset) > position) {
-          verdict_.fail(fmt::format("partition {} has no record {}", partition, position));
-          co_return false;
-        }
-        see(partition, record);
-        ++position;
-      }
-      rest.remove_prefix(kafka::read_batch_header(rest)->bytes);
+      see(partition, record);
+      ++position;
     }
   }
   co_return true;

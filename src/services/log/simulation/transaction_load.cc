@@ -39,16 +39,8 @@ Task<void> TransactionLoad::set_up() {
   auto& configs = request.topics[1].configs;
   configs = {{"segment.bytes", "16384"}};
   if (is_compacted_) configs.insert(configs.end(), {{"cleanup.policy", "compact"}, {"max.compaction.lag.ms", "1"}});
-  const auto exists = [](const auto& topic) {
-    return topic.error == kafka::Error::none || topic.error == kafka::Error::topic_already_exists;
-  };
-  for (const Instant until = cluster_.simulation().now() + transaction_check_limit;
-       cluster_.simulation().now() < until;) {
-    const auto response = co_await session.ask<kafka::CreateTopicsResponse>(session.some_node(), request);
-    if (response && std::ranges::all_of(response->topics, exists)) co_return;
-    co_await sleep_for(100ms);
-  }
-  verdict_.fail("the topics of the transactions cannot be created");
+  if (!co_await session.create_topics(request, cluster_.simulation().now() + transaction_check_limit))
+    verdict_.fail("the topics of the transactions cannot be created");
 }
 
 void TransactionLoad::start() {
@@ -70,24 +62,11 @@ Task<bool> TransactionLoad::insist(Instance& instance, Attempt attempt) {
 
 Task<void> TransactionLoad::find_nodes(Instance& instance) {
   KafkaSession& session = instance.session;
-  co_await find_leaders(session);
-  for (const bool is_group : {false, true}) {
-    const kafka::FindCoordinatorRequest request{
-        .kind = is_group ? kafka::CoordinatorKind::group : kafka::CoordinatorKind::transaction,
-        .keys = {is_group ? copying_group : instance.id()}};
-    const auto response = co_await session.ask<kafka::FindCoordinatorResponse>(session.some_node(), request);
-    if (!response || response->coordinators.at(0).error != kafka::Error::none) continue;
-    (is_group ? instance.group_coordinator : instance.coordinator) =
-        static_cast<size_t>(response->coordinators[0].node_id) - 1;
-  }
-}
-
-Task<void> TransactionLoad::find_leaders(KafkaSession& session) {
-  co_await sleep_for(sim::random_between(session.random, 10ms, 200ms));
-  const auto response = co_await session.describe(session.some_node(), copies_topic);
-  if (!response) co_return;
-  for (const auto& each : response->topics.at(0).partitions)
-    if (each.leader_id > 0) leaders_.at(static_cast<size_t>(each.index)) = static_cast<size_t>(each.leader_id) - 1;
+  co_await session.find_leaders(copies_topic, leaders_);
+  if (const auto node = co_await session.find_coordinator(kafka::CoordinatorKind::transaction, instance.id()))
+    instance.coordinator = *node;
+  if (const auto node = co_await session.find_coordinator(kafka::CoordinatorKind::group, copying_group))
+    instance.group_coordinator = *node;
 }
 
 Task<void> TransactionLoad::work(size_t worker, size_t client) {
@@ -248,24 +227,20 @@ Task<bool> TransactionLoad::read_on(KafkaSession& session, Reading& reading, boo
   const auto response = co_await session.ask<kafka::FetchResponse>(node, request, KafkaSession::fetch_version);
   const auto* answered = response ? &response->topics.at(0).partitions.at(0) : nullptr;
   if (answered == nullptr || answered->error != kafka::Error::none) {
-    co_await find_leaders(session);
+    co_await session.find_leaders(copies_topic, leaders_);
     co_return false;
   }
   kafka::CommittedBatches committed(answered->aborted.value_or(std::vector<kafka::AbortedTransaction>()));
-  for (const BytesView batches : answered->records.pieces) take(batches, committed, reading);
+  take(answered->records, committed, reading);
   // An empty answer has waited, so a new leader has had the time to apply everything.
   co_return answered->records.size() == 0 && reading.position >= answered->high_watermark;
 }
 
-void TransactionLoad::take(BytesView batches, kafka::CommittedBatches& committed, Reading& reading) {
-  while (!batches.empty()) {
-    const auto records = kafka::read_records(batches);
-    if (!records) return verdict_.fail("a consumer got " + records.error().to_string());
-    const kafka::RecordBatch header = *kafka::read_batch_header(batches);
-    batches.remove_prefix(header.bytes);
+void TransactionLoad::take(const kafka::Records& fetched, kafka::CommittedBatches& committed, Reading& reading) {
+  for (const auto& [header, records] : decode_fetched(fetched, verdict_)) {
     const int64_t from = std::exchange(reading.position, header.next_offset());
     if (!committed.includes(header)) continue;
-    for (const kafka::Record& record : *records) {
+    for (const kafka::Record& record : records) {
       if (record.offset < from) continue;
       if (!commit_asked_.at(std::stoul(*record.value)))
         verdict_.fail(fmt::format("a consumer got {} of a transaction that is open or aborted", *record.key));

@@ -43,7 +43,6 @@ class TransactionLoad : public Workload {
 
   Task<bool> insist(Instance& instance, Attempt attempt);
   Task<void> find_nodes(Instance& instance);
-  Task<void> find_leaders(KafkaSession& session);
   Task<void> work(size_t worker, size_t client);
   Task<bool> begin(Instance& instance);
   Task<bool> fetch_offset(Instance& instance);
@@ -53,7 +52,7 @@ class TransactionLoad : public Workload {
   Task<bool> end(Instance& instance, bool commits);
   Task<void> consume(size_t consumer);
   Task<bool> read_on(KafkaSession& session, Reading& reading, bool from_any_node);
-  void take(BytesView batches, kafka::CommittedBatches& committed, Reading& reading);
+  void take(const kafka::Records& fetched, kafka::CommittedBatches& committed, Reading& reading);
 
   const bool is_compacted_;
   const double second_generation_share_;
