@@ -44,7 +44,6 @@ PURE_C_FORM = re.compile(r"__cxa_(?!thread_atexit)\w+|XXH3_\w+|XXH64\w*|XXH128\w
                          r"EVP_PKEY_(CTX_free|CTX_new|derive\w*|free|get_\w+|new_raw_\w+)|"
                          r"__real__ZN7rocksdb\w+|"  # the two functions of RocksDB that storage/failed_reads.h wraps
                          r"pg_query_\w+|"  # PostgreSQL's parser, over memory
-                         r"avro_(?!\w*file)\w+|"  # libavro, over memory
                          r"utf8proc_\w+|"  # Unicode's tables, which are compiled in and use no locale
                          # Lua without its libraries io, os, package and debug, and without loading files.
                          r"lua_\w+|luaL_(?!loadfile|openlibs)\w+|luaopen_(base|coroutine|table|string|math|utf8)|"

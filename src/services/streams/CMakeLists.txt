@@ -1,8 +1,7 @@
-find_library(AVRO_LIBRARY avro REQUIRED)
 pkg_check_modules(re2 REQUIRED re2)
 
 asterism_folder(streams DEPENDS command formats sql LIBRARIES protobuf::libprotobuf-lite PkgConfig::gmp
-                ${re2_LIBRARIES} ${AVRO_LIBRARY}
+                ${re2_LIBRARIES}
                 COLD catalog/loops catalog/replacement database/sink_keys catalog/option_values catalog/record_sources catalog/migration
                      cli service simulation database/cluster_database_ddl sql/bind_copy sql/bind_definition
                      sql/bind_session sql/explain sql/bind_alter sql/catalog_functions session/defining session/system_rows

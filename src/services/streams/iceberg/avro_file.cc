@@ -54,7 +54,7 @@ SqlResult<Bytes> inflated(BytesView packed, size_t bytes_max) {
 }
 
 /// A block does not tell where its records end, so it is read as one value of `array_type`.
-SqlStatus read_avro_block(const AvroTypes& array_type, uint64_t count, BytesView records,
+SqlStatus read_avro_block(const AvroSchema& array_type, uint64_t count, BytesView records,
                           const std::function<SqlStatus(const json::object&)>& take) {
   if (count == 0) return {};
   Bytes array;
@@ -84,8 +84,8 @@ SqlStatus read_avro_file(BytesView file, const std::function<SqlStatus(const jso
   if (!codec.empty() && codec != "null" && codec != "deflate")
     return sql_error(sqlstate::feature_not_supported, "Avro's codec {:.20} is not supported", codec);
   const std::string array_schema = fmt::format(R"({{"type": "array", "items": {}}})", header["avro.schema"]);
-  const auto types = AvroTypes::create({&array_schema, 1});
-  if (!types || (*types)->schema.types[(*types)->schema.root].kind != AvroSchema::Kind::array) return damaged_avro();
+  const auto schema = AvroSchema::parse({&array_schema, 1});
+  if (!schema || schema->types[schema->root].kind != AvroSchema::Kind::array) return damaged_avro();
   for (size_t bytes_left = avro_file_bytes_max; !in.at_end();) {
     const uint64_t count = read_count(in);
     const BytesView packed = in.raw(read_count(in));
@@ -94,7 +94,7 @@ SqlStatus read_avro_file(BytesView file, const std::function<SqlStatus(const jso
     if (records.size() > bytes_left) return avro_too_large();
     if (count > records.size()) return damaged_avro();
     bytes_left -= records.size();
-    TRY_STATUS(read_avro_block(**types, count, records, take));
+    TRY_STATUS(read_avro_block(*schema, count, records, take));
   }
   return {};
 }
@@ -102,7 +102,7 @@ SqlStatus read_avro_file(BytesView file, const std::function<SqlStatus(const jso
 SqlResult<Bytes> write_avro_file(std::string_view schema, std::map<std::string, std::string> header, size_t count,
                                  const std::function<json::object(size_t)>& record) {
   header["avro.codec"] = "null";
-  TRY(const auto types, AvroTypes::create({&(header["avro.schema"] = schema), 1}));
+  TRY(const AvroSchema parsed, parse_avro_schema({&(header["avro.schema"] = schema), 1}));
   Bytes file(avro_magic);
   append_count(header.size(), file);
   for (const auto& [key, value] : header) {
@@ -117,7 +117,7 @@ SqlResult<Bytes> write_avro_file(std::string_view schema, std::map<std::string, 
     Bytes block;
     while (place < count && block.size() < avro_block_bytes_wanted) {
       TRY(const std::string jsonb, parse_jsonb(json::serialize(record(place++))));
-      TRY(const Bytes encoded, avro_of_json(*types, jsonb));
+      TRY(const Bytes encoded, avro_of_json(parsed, jsonb));
       block += encoded;
     }
     append_count(place - first, file);

@@ -1,10 +1,10 @@
 #include "services/streams/records/avro_json.h"
 
+#include <bit>
 #include <boost/json/serialize.hpp>
 #include <cmath>
 #include <map>
 
-#include "engine/base/assert.h"
 #include "engine/base/contains.h"
 #include "services/streams/records/logical_values.h"
 #include "services/streams/types/array.h"
@@ -15,145 +15,156 @@ namespace asterism::streams {
 
 namespace {
 
-/// For calls of libavro that fail only for a value of another type, or without memory.
-void must(int error) { ASSERT(error == 0); }
+/// Of values within values, unions included.
+constexpr size_t avro_depth_max = 200;
 
-avro_value_t avro_child(const avro_value_t& parent, size_t index) {
-  avro_value_t child;
-  must(avro_value_get_by_index(&parent, index, &child, nullptr));
-  return child;
-}
-
+/// Reads a value and prints it. After a failure it reads zeros, which end all loops.
 class AvroPrinter {
  public:
   using Kind = AvroSchema::Kind;
 
   /// Names and symbols are in the schema, so a short value can have a long text.
-  AvroPrinter(const AvroSchema& schema, size_t row_depth, size_t bytes)
-      : schema_(schema), row_depth_(row_depth), bytes_max_(std::min(value_bytes_max, (16 << 10) + 250 * bytes)) {}
+  AvroPrinter(const AvroSchema& schema, size_t row_depth, BytesView bytes)
+      : schema_(schema),
+        row_depth_(row_depth),
+        bytes_max_(std::min(value_bytes_max, (16 << 10) + 250 * bytes.size())),
+        in_(bytes) {}
 
-  SqlStatus print(uint32_t place, const avro_value_t& value, size_t records) {
-    const AvroSchema::Type& type = schema_.types[place];
-    TRY_STATUS(check_size());
-    if (type.kind == Kind::record) return print_record(type, value, records);
-    if (type.kind == Kind::array || type.kind == Kind::map) return print_items(type, value);
-    if (type.kind == Kind::bytes || type.kind == Kind::string || type.kind == Kind::fixed)
-      return print_bytes(type, value);
-    if (type.kind == Kind::int32 || type.kind == Kind::int64)
-      return append_logical_integer(type.logical, integer_in(type, value), out);
-    if (type.kind != Kind::choice) {
-      print_scalar(type, value);
-      return {};
-    }
-    int branch = 0;
-    avro_value_t chosen;
-    must(avro_value_get_discriminant(&value, &branch));
-    must(avro_value_get_current_branch(&value, &chosen));
-    return print(type.parts[static_cast<size_t>(branch)], chosen, records);
+  SqlResult<std::string> run() {
+    const SqlStatus printed = print(schema_.root, 0, 0);
+    if (printed && !in_.at_end()) reject("has bytes behind its end");
+    if (in_.failed()) return sql_error(sqlstate::invalid_binary_representation, "the Avro value {}", reason_);
+    TRY_STATUS(printed);
+    return std::move(out_);
   }
 
-  std::string out;
-
  private:
-  SqlStatus check_size() const {
-    if (out.size() <= bytes_max_) return {};
+  void reject(std::string_view reason) {
+    if (!in_.failed()) reason_ = reason;
+    in_.fail();
+  }
+
+  int64_t take_long(int64_t least = INT64_MIN, int64_t most = INT64_MAX) {
+    const int64_t value = from_zigzag(in_.varint());
+    if (value < least || value > most) reject("has a number outside its range");
+    return in_.failed() ? 0 : value;
+  }
+
+  int64_t take_int() { return take_long(INT32_MIN, INT32_MAX); }
+  BytesView take_bytes() { return in_.raw(static_cast<uint64_t>(take_long(0))); }
+
+  SqlStatus check_size(size_t bytes) const {
+    if (bytes <= bytes_max_) return {};
     return sql_error(sqlstate::program_limit_exceeded, "the Avro value has more than {} bytes as JSON", bytes_max_);
   }
 
-  static int64_t integer_in(const AvroSchema::Type& type, const avro_value_t& value) {
-    int32_t narrow = 0;
-    int64_t wide = 0;
-    must(type.kind == Kind::int64 ? avro_value_get_long(&value, &wide) : avro_value_get_int(&value, &narrow));
-    return wide + narrow;
-  }
-
-  static BytesView bytes_in(const avro_value_t& value) {
-    const void* data = nullptr;
-    size_t size = 0;
-    const avro_type_t type = avro_value_get_type(&value);
-    if (type != AVRO_NULL)
-      must(type == AVRO_FIXED ? avro_value_get_fixed(&value, &data, &size)
-                              : avro_value_get_bytes(&value, &data, &size));
-    return {static_cast<const char*>(data), size};
-  }
-
-  void print_scalar(const AvroSchema::Type& type, const avro_value_t& value) {
-    if (type.kind == Kind::enumeration)
-      return append_json_string(type.symbols[static_cast<size_t>(integer_in(type, value))], out);
-    if (type.kind == Kind::null) return append_json(Type::text, Null(), out);
-    if (type.kind == Kind::boolean) {
-      int truth = 0;
-      must(avro_value_get_boolean(&value, &truth));
-      return append_json(Type::boolean, truth != 0, out);
+  /// The value lies within `depth` others, of which `records` are records.
+  SqlStatus print(uint32_t place, size_t depth, size_t records) {
+    const AvroSchema::Type& type = schema_.types[place];
+    if (depth > avro_depth_max) reject("is nested too deeply");
+    if (in_.failed()) return {};
+    TRY_STATUS(check_size(out_.size()));
+    if (type.kind == Kind::record) return print_record(type, depth + 1, records);
+    if (type.kind == Kind::array || type.kind == Kind::map) return print_items(type, depth + 1);
+    if (type.kind == Kind::bytes || type.kind == Kind::string || type.kind == Kind::fixed) return print_bytes(type);
+    if (type.kind == Kind::int32 || type.kind == Kind::int64)
+      return append_logical_integer(type.logical, type.kind == Kind::int32 ? take_int() : take_long(), out_);
+    if (type.kind != Kind::choice) {
+      print_scalar(type);
+      return {};
     }
-    float narrow = 0;
-    double real = 0;
-    must(type.kind == Kind::float32 ? avro_value_get_float(&value, &narrow) : avro_value_get_double(&value, &real));
-    if (type.kind == Kind::float32) real = narrow;
-    (std::isfinite(real) ? append_text : append_json)(type.kind == Kind::float32 ? Type::float4 : Type::float8, real,
-                                                      out);
+    const auto branch = static_cast<size_t>(take_long(0, std::ssize(type.parts) - 1));
+    return in_.failed() ? SqlStatus() : print(type.parts[branch], depth + 1, records);
   }
 
-  SqlStatus print_bytes(const AvroSchema::Type& type, const avro_value_t& value) {
-    const BytesView bytes = bytes_in(value);
-    if (type.logical == LogicalType::decimal) return append_decimal(bytes, type.scale, out);
+  void print_scalar(const AvroSchema::Type& type) {
+    if (type.kind == Kind::null) return append_json(Type::text, Null(), out_);
+    if (type.kind == Kind::enumeration) {
+      const auto symbol = static_cast<size_t>(take_long(0, std::ssize(type.symbols) - 1));
+      if (!in_.failed()) append_json_string(type.symbols[symbol], out_);
+      return;
+    }
+    if (type.kind == Kind::boolean) {
+      const uint8_t truth = in_.u8();
+      if (truth > 1) reject("has a boolean that is neither 0 nor 1");
+      return append_json(Type::boolean, truth != 0, out_);
+    }
+    const bool is_narrow = type.kind == Kind::float32;
+    const double real = is_narrow ? double{std::bit_cast<float>(in_.u32_le())} : std::bit_cast<double>(in_.u64_le());
+    (std::isfinite(real) ? append_text : append_json)(is_narrow ? Type::float4 : Type::float8, real, out_);
+  }
+
+  SqlStatus print_bytes(const AvroSchema::Type& type) {
+    const BytesView bytes = type.kind == Kind::fixed ? in_.raw(type.size) : take_bytes();
+    if (type.logical == LogicalType::decimal) return append_decimal(bytes, type.scale, out_);
     if (type.logical == LogicalType::json) {
       TRY(const std::string jsonb, parse_jsonb(bytes));
-      out += jsonb;
+      out_ += jsonb;
     } else if (type.kind == Kind::string) {
-      append_json_string(bytes, out);
+      append_json_string(bytes, out_);
     } else {
-      append_json(type.logical == LogicalType::uuid ? Type::uuid : Type::bytea, Bytes(bytes), out);
+      append_json(type.logical == LogicalType::uuid ? Type::uuid : Type::bytea, Bytes(bytes), out_);
     }
     return {};
   }
 
   void close(char bracket) {
-    if (out.ends_with(',')) out.pop_back();
-    out += bracket;
+    if (out_.ends_with(',')) out_.pop_back();
+    out_ += bracket;
   }
 
-  SqlStatus print_items(const AvroSchema::Type& type, const avro_value_t& value) {
-    size_t count = 0;
-    must(avro_value_get_size(&value, &count));
-    out += type.kind == Kind::map ? '{' : '[';
-    for (size_t i = 0; i < count; ++i) {
-      avro_value_t item = avro_child(value, i);
-      if (type.kind == Kind::map) {
-        append_json_string(bytes_in(avro_child(item, 0)), out);
-        out += ':';
-        item = avro_child(item, 1);
+  /// Items come in blocks. A negative count is followed by the block's size.
+  SqlStatus print_items(const AvroSchema::Type& type, size_t depth) {
+    out_ += type.kind == Kind::map ? '{' : '[';
+    while (int64_t count = take_long(-INT32_MAX, INT32_MAX)) {
+      if (count < 0) take_long();
+      for (count = std::abs(count); count > 0 && !in_.failed(); --count) {
+        if (type.kind == Kind::map) {
+          append_json_string(take_bytes(), out_);
+          out_ += ':';
+        }
+        TRY_STATUS(print(type.parts[0], depth, row_depth_ + 1));
+        out_ += ',';
       }
-      TRY_STATUS(print(type.parts[0], item, row_depth_ + 1));
-      out += ',';
     }
     close(type.kind == Kind::map ? '}' : ']');
     return {};
   }
 
-  SqlStatus print_record(const AvroSchema::Type& type, const avro_value_t& value, size_t records) {
+  SqlStatus print_record(const AvroSchema::Type& type, size_t depth, size_t records) {
     const auto has = [&](size_t field, Kind kind) { return schema_.types[type.fields[field].type].kind == kind; };
     if (type.logical == LogicalType::scaled_decimal && type.fields.size() == 2 && has(0, Kind::int32) &&
-        has(1, Kind::bytes))
-      return append_decimal(bytes_in(avro_child(value, 1)), integer_in({}, avro_child(value, 0)), out);
-    const auto print_member = [&](std::string_view name, size_t field) -> SqlStatus {
-      append_json_string(name, out);
-      out += ':';
-      TRY_STATUS(print(type.fields[field].type, avro_child(value, field), records + 1));
-      out += ',';
-      return {};
-    };
-    out += '{';
+        has(1, Kind::bytes)) {
+      const int64_t scale = take_int();
+      return append_decimal(take_bytes(), scale, out_);
+    }
+    out_ += '{';
+    const size_t first_member = out_.size();
+    std::string aliased;  // the members once more, under their aliases
+    for (size_t i = 0; i < type.fields.size() && !in_.failed(); ++i) {
+      append_json_string(type.fields[i].name, out_);
+      const size_t behind_name = out_.size();
+      out_ += ':';
+      TRY_STATUS(print(type.fields[i].type, depth, records + 1));
+      out_ += ',';
+      if (records != row_depth_) continue;
+      for (const std::string& alias : type.fields[i].aliases) {
+        append_json_string(alias, aliased);
+        aliased.append(out_, behind_name);
+        TRY_STATUS(check_size(aliased.size()));
+      }
+    }
     // Of duplicate members the last counts, so an alias hides no field.
-    for (size_t i = 0; i < type.fields.size() && records == row_depth_; ++i)
-      for (const std::string& alias : type.fields[i].aliases) TRY_STATUS(print_member(alias, i));
-    for (size_t i = 0; i < type.fields.size(); ++i) TRY_STATUS(print_member(type.fields[i].name, i));
+    if (!aliased.empty()) out_.insert(first_member, aliased);
     close('}');
-    return {};
+    return aliased.empty() ? SqlStatus() : check_size(out_.size());
   }
 
   const AvroSchema& schema_;
   const size_t row_depth_, bytes_max_;
+  ByteReader in_;
+  std::string_view reason_ = "ends early";
+  std::string out_;
 };
 
 class AvroFiller {
@@ -165,26 +176,26 @@ class AvroFiller {
     bool is_default = false;  // bytes are then written as characters
   };
 
-  AvroFiller(const AvroTypes& types, size_t json_bytes) : types_(types), work_left_(500'000 + 16 * json_bytes) {}
+  AvroFiller(const AvroSchema& schema, size_t json_bytes) : schema_(schema), work_left_(500'000 + 16 * json_bytes) {}
 
-  SqlStatus fill(uint32_t place, Given given, avro_value_t& value) {
-    const AvroSchema::Type& type = types_.schema.types[place];
-    const uint64_t work = types_.weight(place) + given.json.size() / 64;
-    if (++given.depth > AvroTypes::depth_max || work > work_left_)
+  /// Appends the value to `out`, or a part of it if it fails.
+  SqlStatus fill(uint32_t place, Given given, Bytes& out) {
+    const AvroSchema::Type& type = schema_.types[place];
+    const uint64_t work = 1 + type.fields.size() + type.size / 32 + given.json.size() / 64;
+    if (++given.depth > avro_depth_max || work > work_left_)
       return sql_error(sqlstate::program_limit_exceeded, "the row is too complex for its Avro schema");
     work_left_ -= work;
-    if (type.kind == Kind::choice) return fill_union(type, given, value);
+    if (type.kind == Kind::choice) return fill_union(type, given, out);
     const JsonKind kind = json_kind_of(given.json);
     if ((kind == JsonKind::null) != (type.kind == Kind::null)) return unfit(type, given);
     if (type.kind == Kind::null) return {};
-    if (type.kind == Kind::record)
-      return kind == JsonKind::object ? fill_record(type, given, value) : unfit(type, given);
-    if (type.kind == Kind::array || type.kind == Kind::map) return fill_items(type, given, value);
+    if (type.kind == Kind::record) return kind == JsonKind::object ? fill_record(type, given, out) : unfit(type, given);
+    if (type.kind == Kind::array || type.kind == Kind::map) return fill_items(type, given, out);
     const bool is_string = kind == JsonKind::string && (type.logical != LogicalType::json || given.is_default);
     const std::string text = is_string ? json_string_value(given.json) : std::string(given.json);
     if (type.kind == Kind::bytes || type.kind == Kind::string || type.kind == Kind::fixed)
-      return fill_bytes(type, given, text, value);
-    return fill_scalar(type, given, text, value);
+      return fill_bytes(type, given, text, out);
+    return fill_scalar(type, given, text, out);
   }
 
  private:
@@ -192,27 +203,28 @@ class AvroFiller {
     return sql_error(sqlstate::datatype_mismatch, "{} does not fit Avro's {}", excerpt_of(given.json), type.title());
   }
 
-  SqlStatus fill_union(const AvroSchema::Type& type, const Given& given, avro_value_t& value) {
+  SqlStatus fill_union(const AvroSchema::Type& type, const Given& given, Bytes& out) {
     SqlStatus filled = unfit(type, given);
+    const size_t begin = out.size();
     // Those that take more values and keep less of them come later.
     constexpr Kind lossy[] = {Kind::float64, Kind::float32, Kind::string};
     for (const Kind turn : {Kind::null, lossy[0], lossy[1], lossy[2]}) {
       for (size_t i = 0; i < type.parts.size(); ++i) {
-        const Kind kind = types_.schema.types[type.parts[i]].kind;
+        const Kind kind = schema_.types[type.parts[i]].kind;
         if ((kind == Kind::null) != (given.json == "null")) continue;
         const bool is_lossy = contains(lossy, kind) && !(kind == Kind::string && given.json.starts_with('"'));
         if (turn != (is_lossy ? kind : Kind::null)) continue;
-        avro_value_t branch;
-        must(avro_value_set_branch(&value, static_cast<int>(i), &branch));
-        filled = fill(type.parts[i], given, branch);
+        out.resize(begin);
+        append_long(static_cast<int64_t>(i), out);
+        filled = fill(type.parts[i], given, out);
         if (filled || filled.error().state == sqlstate::program_limit_exceeded) return filled;
       }
     }
     return filled;
   }
 
-  SqlStatus fill_field(const AvroSchema::Field& field, Given given, avro_value_t value) {
-    const std::vector<AvroSchema::Type>& all = types_.schema.types;
+  SqlStatus fill_field(const AvroSchema::Field& field, Given given, Bytes& out) {
+    const std::vector<AvroSchema::Type>& all = schema_.types;
     const auto is_null_type = [&](uint32_t place) { return all[place].kind == Kind::null; };
     const bool takes_null =
         all[field.type].kind == Kind::choice && std::ranges::any_of(all[field.type].parts, is_null_type);
@@ -222,12 +234,12 @@ class AvroFiller {
       given = {.json = fallback, .depth = given.depth, .is_default = true};
     }
     if (given.json.empty()) given.json = "null";
-    SqlStatus filled = fill(field.type, given, value);
+    SqlStatus filled = fill(field.type, given, out);
     if (!filled) filled.error().message.insert(0, fmt::format("field \"{}\": ", excerpt_of(field.name)));
     return filled;
   }
 
-  SqlStatus fill_record(const AvroSchema::Type& type, const Given& given, avro_value_t& value) {
+  SqlStatus fill_record(const AvroSchema::Type& type, const Given& given, Bytes& out) {
     std::map<std::string, std::string_view> members;
     for (JsonItems items(given.json); const std::optional<JsonItem> item = items.next();)
       members[json_string_value(item->key)] = item->value;
@@ -243,29 +255,30 @@ class AvroFiller {
       if (json != "null")
         return sql_error(sqlstate::datatype_mismatch, "Avro's {} has no field \"{}\"", type.title(), excerpt_of(name));
     for (size_t i = 0; i < values.size(); ++i)
-      TRY_STATUS(fill_field(type.fields[i], {values[i], given.depth, given.is_default}, avro_child(value, i)));
+      TRY_STATUS(fill_field(type.fields[i], {values[i], given.depth, given.is_default}, out));
     return {};
   }
 
-  SqlStatus fill_items(const AvroSchema::Type& type, const Given& given, avro_value_t& value) {
+  SqlStatus fill_items(const AvroSchema::Type& type, const Given& given, Bytes& out) {
     if (json_kind_of(given.json) != (type.kind == Kind::map ? JsonKind::object : JsonKind::array))
       return unfit(type, given);
-    for (JsonItems items(given.json); const std::optional<JsonItem> item = items.next();) {
-      avro_value_t added;
-      must(avro_value_append(&value, &added, nullptr));
-      if (type.kind == Kind::map) {
-        set_bytes(avro_child(added, 0), json_string_value(item->key));
-        added = avro_child(added, 1);
-      }
-      TRY_STATUS(fill(type.parts[0], {item->value, given.depth, given.is_default}, added));
+    Bytes block;
+    int64_t count = 0;
+    for (JsonItems items(given.json); const std::optional<JsonItem> item = items.next(); ++count) {
+      if (type.kind == Kind::map) append_bytes(json_string_value(item->key), block);
+      TRY_STATUS(fill(type.parts[0], {item->value, given.depth, given.is_default}, block));
     }
+    if (count > 0) append_long(count, out);
+    out += block;
+    append_long(0, out);
     return {};
   }
 
-  static void set_bytes(avro_value_t value, Bytes bytes) {
-    const avro_type_t type = avro_value_get_type(&value);
-    if (type == AVRO_FIXED) must(avro_value_set_fixed(&value, bytes.data(), bytes.size()));
-    if (type == AVRO_BYTES) must(avro_value_set_bytes(&value, bytes.data(), bytes.size()));
+  static void append_long(int64_t value, Bytes& out) { ByteWriter(out).varint(to_zigzag(value)); }
+
+  static void append_bytes(BytesView bytes, Bytes& out) {
+    append_long(std::ssize(bytes), out);
+    out += bytes;
   }
 
   static Bytes latin1_of(std::string_view text) {
@@ -291,28 +304,31 @@ class AvroFiller {
     return std::get<std::string>(std::move(parsed));
   }
 
-  static SqlStatus fill_bytes(const AvroSchema::Type& type, const Given& given, const std::string& text,
-                              avro_value_t& value) {
-    TRY(Bytes bytes, bytes_for(type, given, text));
+  static SqlStatus fill_bytes(const AvroSchema::Type& type, const Given& given, const std::string& text, Bytes& out) {
+    TRY(const Bytes bytes, bytes_for(type, given, text));
     if (type.kind == Kind::fixed && bytes.size() != type.size) return unfit(type, given);
-    set_bytes(value, std::move(bytes));
+    if (type.kind == Kind::fixed)
+      out += bytes;
+    else
+      append_bytes(bytes, out);
     return {};
   }
 
-  static SqlStatus fill_scalar(const AvroSchema::Type& type, const Given& given, const std::string& text,
-                               avro_value_t& value) {
+  static SqlStatus fill_scalar(const AvroSchema::Type& type, const Given& given, const std::string& text, Bytes& out) {
     const JsonKind kind = json_kind_of(given.json);
     if (type.kind == Kind::boolean) {
       if (kind != JsonKind::boolean) return unfit(type, given);
-      must(avro_value_set_boolean(&value, text == "true"));
+      ByteWriter(out).u8(text == "true" ? 1 : 0);
       return {};
     }
     if (type.kind == Kind::float32 || type.kind == Kind::float64) {
       if (kind != JsonKind::number && text != "NaN" && !text.ends_with("Infinity")) return unfit(type, given);
       TRY(const Value parsed, parse_text(type.kind == Kind::float32 ? Type::float4 : Type::float8, text));
       const double real = std::get<double>(parsed);
-      must(type.kind == Kind::float32 ? avro_value_set_float(&value, static_cast<float>(real))
-                                      : avro_value_set_double(&value, real));
+      if (type.kind == Kind::float32)
+        ByteWriter(out).u32_le(std::bit_cast<uint32_t>(static_cast<float>(real)));
+      else
+        ByteWriter(out).u64_le(std::bit_cast<uint64_t>(real));
       return {};
     }
     std::optional<int64_t> integer;
@@ -325,12 +341,11 @@ class AvroFiller {
       TRY(integer, logical_integer_of(type.logical, text));
     }
     if (!integer || (type.kind != Kind::int64 && !is_in_range(Type::int4, *integer))) return unfit(type, given);
-    must(type.kind == Kind::int64 ? avro_value_set_long(&value, *integer)
-                                  : avro_value_set_int(&value, static_cast<int32_t>(*integer)));
+    append_long(*integer, out);
     return {};
   }
 
-  const AvroTypes& types_;
+  const AvroSchema& schema_;
   uint64_t work_left_;
 };
 
@@ -359,27 +374,19 @@ std::string avro_type_for(const Column& column) {
 
 }  // namespace
 
-SqlResult<std::string> json_of_avro(const AvroTypes& types, BytesView bytes, size_t row_depth) {
-  TRY_STATUS(types.check(bytes));
-  AvroTypes::Datum datum(types);
-  const avro_reader_t reader = avro_reader_memory(bytes.data(), std::ssize(bytes));
-  const int error = avro_value_read(reader, &datum.value);
-  avro_reader_free(reader);
-  if (error != 0) return sql_error(sqlstate::invalid_binary_representation, "the Avro value is malformed");
-  AvroPrinter printer(types.schema, row_depth, bytes.size());
-  TRY_STATUS(printer.print(types.schema.root, datum.value, 0));
-  return std::move(printer.out);
+SqlResult<AvroSchema> parse_avro_schema(std::span<const std::string> texts) {
+  Result<AvroSchema> parsed = AvroSchema::parse(texts);
+  if (parsed) return std::move(*parsed);
+  return sql_error(sqlstate::invalid_parameter_value, "the Avro schema is invalid: {}", parsed.error().message);
 }
 
-SqlResult<Bytes> avro_of_json(const AvroTypes& types, std::string_view jsonb) {
-  AvroTypes::Datum datum(types);
-  TRY_STATUS(AvroFiller(types, jsonb.size()).fill(types.schema.root, {.json = jsonb}, datum.value));
-  size_t size = 0;
-  must(avro_value_sizeof(&datum.value, &size));
-  Bytes bytes(size, '\0');
-  const avro_writer_t writer = avro_writer_memory(bytes.data(), std::ssize(bytes));
-  must(avro_value_write(writer, &datum.value));
-  avro_writer_free(writer);
+SqlResult<std::string> json_of_avro(const AvroSchema& schema, BytesView bytes, size_t row_depth) {
+  return AvroPrinter(schema, row_depth, bytes).run();
+}
+
+SqlResult<Bytes> avro_of_json(const AvroSchema& schema, std::string_view jsonb) {
+  Bytes bytes;
+  TRY_STATUS(AvroFiller(schema, jsonb.size()).fill(schema.root, {.json = jsonb}, bytes));
   return bytes;
 }
 

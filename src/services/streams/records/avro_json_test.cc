@@ -9,9 +9,9 @@ namespace avro_json_test {
 
 using testing::HasSubstr;
 
-SqlResult<std::unique_ptr<AvroTypes>> types_of(std::string schema) {
+SqlResult<AvroSchema> types_of(std::string schema) {
   std::ranges::replace(schema, '\'', '"');
-  return AvroTypes::create(std::vector{schema});
+  return parse_avro_schema(std::vector{schema});
 }
 
 /// Or the error's message.
@@ -19,12 +19,12 @@ std::string read(const std::string& schema, std::string_view hex) {
   Bytes bytes;
   EXPECT_TRUE(from_hex(hex, bytes));
   const auto types = types_of(schema);
-  const auto json = types ? json_of_avro(**types, bytes, 0) : std::unexpected(types.error());
+  const auto json = types ? json_of_avro(*types, bytes, 0) : std::unexpected(types.error());
   return json ? *json : json.error().message;
 }
 
 std::string write(const std::string& schema, std::string_view json) {
-  const auto bytes = avro_of_json(**types_of(schema), *parse_jsonb(json));
+  const auto bytes = avro_of_json(*types_of(schema), *parse_jsonb(json));
   return bytes ? to_hex(*bytes) : bytes.error().message;
 }
 
@@ -39,6 +39,10 @@ TEST(AvroJson, EachTypeGoesBothWays) {
       {"'string'", "06666f6f", R"("foo")"},
       {"'bytes'", "0400ff", R"("\\x00ff")"},
       {"['string','int']", "020a", "5"},
+      {"[{'type':'record','name':'P','fields':[{'name':'a','type':'int'},{'name':'b','type':'int'}]},{'type':'map','"
+       "values':['int','string']}]",
+       "020402610002026202027800", R"({"a":1,"b":"x"})"},
+      {"{'type':'array','items':'long'}", "00", "[]"},
       {"{'type':'enum','name':'E','symbols':['A','B']}", "02", R"("B")"},
       {"{'type':'array','items':'long'}", "04063600", "[3,27]"},
       {"{'type':'map','values':'boolean'}", "0202610100", R"({"a":true})"},
@@ -58,24 +62,29 @@ TEST(AvroJson, EachTypeGoesBothWays) {
   EXPECT_EQ(read("{'type':'array','items':'long'}", "0304063600"), "[3,27]") << "a block with its size";
 }
 
-TEST(AvroJson, LibavroSeesNothingThatWouldHarmIt) {
+TEST(AvroJson, HarmfulValuesAndSchemasAreRejected) {
   EXPECT_THAT(read("'string'", "01"), HasSubstr("outside its range"));
   EXPECT_THAT(read("'string'", "feffffffffffffff7f"), HasSubstr("ends early"));
   EXPECT_THAT(read("['null']", "02"), HasSubstr("outside its range"));
   EXPECT_THAT(read("'int'", "0000"), HasSubstr("behind its end"));
-  EXPECT_THAT(read("{'type':'array','items':'null'}", "feffffff0f00"), HasSubstr("too many parts"));
+  EXPECT_THAT(read("{'type':'array','items':'null'}", "feffffff0f00"), HasSubstr("bytes as JSON"));
   std::string deep;
   for (int i = 0; i < 100'000; ++i) deep += "02";
   EXPECT_THAT(read(list, deep + "00"), HasSubstr("nested too deeply"));
   EXPECT_THAT(read("{'type':'record','name':'L','fields':[{'name':'self','type':'L'}]}", ""),
-              HasSubstr("contains itself"));
-  EXPECT_THAT(read("['null',{'type':'fixed','name':'F','size':2000000000}]", "00"), HasSubstr("too large"));
+              HasSubstr("nested too deeply"));
+  EXPECT_THAT(read("['null',{'type':'fixed','name':'F','size':2000000000}]", "02"), HasSubstr("ends early"));
+  EXPECT_THAT(write("{'type':'fixed','name':'F','size':2000000000,'logicalType':'decimal'}", "1"),
+              HasSubstr("too complex"));
+  EXPECT_THAT(write("{'type':'record','name':'L','fields':[{'name':'self','type':'L','default':{}}]}", "{}"),
+              HasSubstr("too complex"));
+  EXPECT_THAT(read("{'type':'enum','name':'E','symbols':[]}", "00"), HasSubstr("outside its range"));
   std::string doubling = "{'type':'record','name':'R0','fields':[{'name':'a','type':'null'}]}";
   for (int i = 1; i < 40; ++i)
     doubling =
         fmt::format("{{'type':'record','name':'R{}','fields':[{{'name':'a','type':{}}},{{'name':'b','type':'R{}'}}]}}",
                     i, doubling, i - 1);
-  EXPECT_THAT(read(doubling, ""), HasSubstr("too large"));
+  EXPECT_THAT(read(doubling, ""), HasSubstr("bytes as JSON"));
 }
 
 TEST(AvroJson, FieldsHaveAliasesAndDefaults) {

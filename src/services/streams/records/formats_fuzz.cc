@@ -21,7 +21,7 @@ constexpr const char* all_types = R"(["null", "boolean", "int", "long", "float",
   {"type": "array", "items": ["Empty", "Z", "R", {"type": "int", "logicalType": "date"}]},
   {"type": "map", "values": ["bytes", "R"]}])";
 
-static void check_avro(const AvroTypes& types, BytesView bytes) {
+static void check_avro(const AvroSchema& types, BytesView bytes) {
   const auto json = json_of_avro(types, bytes, 1);
   if (!json) return ASSERT(check_text(json.error().message));
   const auto jsonb = parse_jsonb(*json);
@@ -58,12 +58,12 @@ static void check_saved(BytesView bytes) {
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const BytesView input(reinterpret_cast<const char*>(data), size);
-  static const auto known = *AvroTypes::create(std::vector<std::string>{all_types});
-  check_avro(*known, input);
-  if (const auto own = AvroTypes::create(std::vector{std::string(input.substr(0, input.find('\n')))}))
-    check_avro(**own, input.substr(input.find('\n') + 1));
+  static const auto known = *parse_avro_schema(std::vector<std::string>{all_types});
+  check_avro(known, input);
+  if (const auto own = parse_avro_schema(std::vector{std::string(input.substr(0, input.find('\n')))}))
+    check_avro(*own, input.substr(input.find('\n') + 1));
   if (const auto jsonb = parse_jsonb(input)) {
-    (void)avro_of_json(*known, *jsonb);
+    (void)avro_of_json(known, *jsonb);
     if (const auto payload = connect_payload(*jsonb)) (void)debezium_change(*payload);
   }
   FieldForms forms;

@@ -95,9 +95,9 @@ SqlResult<RecordEncoder> RecordEncoder::create(const Entry& table, const Schemas
   }
   if (!schemas.of_values) return encoder;
   TRY(encoder.values_, format_of_subject(source.topic() + "-value", *schemas.of_values, source.format()));
-  const AvroTypes* avro = encoder.values_->avro();
+  const AvroSchema* avro = encoder.values_->avro();
   for (size_t i = 0; i < encoder.declared_.size() && avro != nullptr; ++i)
-    if (has_logical_type(avro->schema, encoder.declared_[i].name)) encoder.forms_.times[i] = TimeCount::unstated;
+    if (has_logical_type(*avro, encoder.declared_[i].name)) encoder.forms_.times[i] = TimeCount::unstated;
   if (source.format() != proto::Source::JSON_SCHEMA) return encoder;
   TRY(const std::string jsonb, parse_jsonb(schemas.of_values->texts.back()));
   const auto property = [&](std::string_view quoted) -> Property& {

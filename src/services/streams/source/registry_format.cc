@@ -27,7 +27,7 @@ SqlResult<RegistryFormat> RegistryFormat::create(const SchemaAccess::Schema& sch
   out.u8(0);
   out.u32_be(static_cast<uint32_t>(schema.id));
   if (schema.format == SchemaAccess::Format::avro) {
-    TRY(format.avro_, AvroTypes::create(schema.texts));
+    TRY(format.avro_, parse_avro_schema(schema.texts));
   } else if (schema.format == SchemaAccess::Format::protobuf) {
     Result<ProtobufSchema> parsed = ProtobufSchema::parse(schema.texts, schema.names);
     if (!parsed)
@@ -39,14 +39,14 @@ SqlResult<RegistryFormat> RegistryFormat::create(const SchemaAccess::Schema& sch
 
 SqlResult<std::string> RegistryFormat::read(BytesView bytes, size_t row_depth) const {
   bytes.remove_prefix(header_.size());
-  if (avro_ != nullptr) return json_of_avro(*avro_, bytes, row_depth);
+  if (avro_) return json_of_avro(*avro_, bytes, row_depth);
   if (protobuf_) return json_of_protobuf(*protobuf_, bytes);
   return std::string(bytes);
 }
 
 SqlResult<Bytes> RegistryFormat::write(std::string_view jsonb) const {
-  if (avro_ == nullptr && !protobuf_) return Bytes(header_).append(jsonb);
-  TRY(const Bytes bytes, avro_ != nullptr ? avro_of_json(*avro_, jsonb) : protobuf_of_json(*protobuf_, jsonb));
+  if (!avro_ && !protobuf_) return Bytes(header_).append(jsonb);
+  TRY(const Bytes bytes, avro_ ? avro_of_json(*avro_, jsonb) : protobuf_of_json(*protobuf_, jsonb));
   return header_ + bytes;
 }
 

@@ -1,14 +1,13 @@
 // Converts keys and values with a schema registry's header to JSON and back. Any one thread may use a RegistryFormat.
 #pragma once
 
+#include "front/formats/avro_schema.h"
 #include "front/formats/protobuf_schema.h"
 #include "front/service/schema_access.h"
 #include "services/streams/catalog/catalog.pb.h"
 #include "services/streams/types/value.h"
 
 namespace asterism::streams {
-
-class AvroTypes;
 
 /// Returns the registry's format for a source format, or none if its records have no such header.
 std::optional<SchemaAccess::Format> registry_format_of(proto::Source::Format format);
@@ -28,11 +27,11 @@ class RegistryFormat {
   SqlResult<Bytes> write(std::string_view jsonb) const;
 
   /// Null unless the format is Avro.
-  const AvroTypes* avro() const { return avro_.get(); }
+  const AvroSchema* avro() const { return avro_ ? &*avro_ : nullptr; }
 
  private:
   Bytes header_;
-  std::shared_ptr<AvroTypes> avro_;
+  std::optional<AvroSchema> avro_;
   std::optional<ProtobufSchema> protobuf_;
 };
 
