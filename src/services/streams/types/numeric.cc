@@ -1,6 +1,6 @@
 #include "services/streams/types/numeric.h"
 
-#include <gmp.h>
+#include <gmpxx.h>
 
 #include <array>
 #include <charconv>
@@ -62,45 +62,29 @@ SqlResult<Numeric> parse_special_numeric(std::string_view input) {
 
 }  // namespace
 
-/// Owns an integer of GMP.
-class Numeric::Big {
+/// A class of its own, so that the header needs no gmpxx.h.
+class Numeric::Big : public mpz_class {
  public:
-  Big() { mpz_init(value_); }
-  Big(Big&& other) noexcept : Big() { mpz_swap(value_, other.value_); }
-  ~Big() { mpz_clear(value_); }
-
-  mpz_ptr get() { return value_; }
-  mpz_srcptr get() const { return value_; }
+  using mpz_class::mpz_class;
 
   void shift(int places) {
     if (places == 0) return;
-    Big power;
-    mpz_ui_pow_ui(power.value_, 10, places);
-    mpz_mul(value_, value_, power.value_);
+    mpz_class power;
+    mpz_ui_pow_ui(power.get_mpz_t(), 10, places);
+    *this *= power;
   }
-
- private:
-  mpz_t value_;
 };
 
 Numeric Numeric::from_big(Big&& mantissa, int scale) {
   Numeric number;
   number.scale_ = scale;
-  if (mpz_fits_slong_p(mantissa.get()) != 0) {
-    number.small_ = mpz_get_si(mantissa.get());
-  } else {
-    number.small_ = mpz_sgn(mantissa.get());
-    number.big_ = std::make_shared<const Big>(std::move(mantissa));
-  }
+  number.small_ = mantissa.fits_slong_p() ? mantissa.get_si() : sgn(mantissa);
+  if (!mantissa.fits_slong_p()) number.big_ = std::make_shared<const Big>(std::move(mantissa));
   return number;
 }
 
 Numeric::Big Numeric::widened(int shift) const {
-  Big wide;
-  if (big_)
-    mpz_set(wide.get(), big_->get());
-  else
-    mpz_set_si(wide.get(), small_);
+  Big wide = big_ ? *big_ : Big(small_);
   wide.shift(shift);
   return wide;
 }
@@ -117,11 +101,7 @@ Numeric Numeric::from_int128(Int128 mantissa, int scale) {
     number.scale_ = scale;
     return number;
   }
-  Big wide;
-  mpz_set_si(wide.get(), static_cast<int64_t>(mantissa >> 64));
-  mpz_mul_2exp(wide.get(), wide.get(), 64);
-  mpz_add_ui(wide.get(), wide.get(), static_cast<uint64_t>(mantissa));
-  return from_big(std::move(wide), scale);
+  return from_big((Big(static_cast<int64_t>(mantissa >> 64)) << 64) + static_cast<uint64_t>(mantissa), scale);
 }
 
 Numeric Numeric::from_digits(bool is_negative, std::string_view digits, int exponent, int scale) {
@@ -133,8 +113,8 @@ Numeric Numeric::from_digits(bool is_negative, std::string_view digits, int expo
     return from_int128(Int128{is_negative ? -mantissa : mantissa} * powers_of_ten[shift], scale);
   }
   Big wide;
-  if (!digits.empty()) mpz_set_str(wide.get(), std::string(digits).c_str(), 10);
-  if (is_negative) mpz_neg(wide.get(), wide.get());
+  if (!digits.empty()) wide.set_str(std::string(digits), 10);
+  if (is_negative) wide *= -1;
   wide.shift(shift);
   return from_big(std::move(wide), scale);
 }
@@ -168,8 +148,8 @@ SqlResult<Numeric> Numeric::parse(std::string_view text) {
 std::string Numeric::digits() const {
   if (small_ == 0) return {};
   if (!big_) return std::to_string(absolute(small_));
-  std::string text(mpz_sizeinbase(big_->get(), 10) + 2, '\0');
-  mpz_get_str(text.data(), 10, big_->get());
+  std::string text(mpz_sizeinbase(big_->get_mpz_t(), 10) + 2, '\0');
+  mpz_get_str(text.data(), 10, big_->get_mpz_t());
   text.resize(text.find('\0'));
   if (small_ < 0) text.erase(0, 1);
   return text;
@@ -195,7 +175,7 @@ int Numeric::leading_group() const {
 
 size_t Numeric::heap_bytes() const {
   constexpr size_t overhead_bytes = 48;
-  return big_ ? overhead_bytes + mpz_size(big_->get()) * sizeof(mp_limb_t) : 0;
+  return big_ ? overhead_bytes + mpz_size(big_->get_mpz_t()) * sizeof(mp_limb_t) : 0;
 }
 
 Numeric Numeric::rounded(int scale, Rounding rounding) const {
@@ -217,7 +197,8 @@ Numeric Numeric::trimmed() const {
 SqlResult<Numeric> Numeric::checked() const {
   if (scale_ > numeric_digits_max) return rounded(numeric_digits_max).checked();
   // GMP's count of digits is cheap, and at most one too high.
-  const bool may_be_long = big_ && static_cast<int>(mpz_sizeinbase(big_->get(), 10)) - scale_ > numeric_digits_max;
+  const bool may_be_long =
+      big_ && static_cast<int>(mpz_sizeinbase(big_->get_mpz_t(), 10)) - scale_ > numeric_digits_max;
   if (may_be_long && magnitude() > numeric_digits_max) return numeric_overflow();
   return *this;
 }
@@ -260,10 +241,7 @@ std::string Numeric::to_string() const {
 
 Numeric Numeric::operator-() const {
   if (is_nan_) return *this;
-  if (!big_) return from_int128(-Int128{small_}, scale_);
-  Big negated;
-  mpz_neg(negated.get(), big_->get());
-  return from_big(std::move(negated), scale_);
+  return big_ ? from_big(-*big_, scale_) : from_int128(-Int128{small_}, scale_);
 }
 
 Numeric Numeric::operator+(const Numeric& other) const {
@@ -272,18 +250,14 @@ Numeric Numeric::operator+(const Numeric& other) const {
   const auto left = shifted(scale - scale_);
   const auto right = other.shifted(scale - other.scale_);
   if (left && right) return from_int128(*left + *right, scale);
-  Big sum = widened(scale - scale_);
-  mpz_add(sum.get(), sum.get(), other.widened(scale - other.scale_).get());
-  return from_big(std::move(sum), scale);
+  return from_big(widened(scale - scale_) + other.widened(scale - other.scale_), scale);
 }
 
 Numeric Numeric::operator*(const Numeric& other) const {
   if (is_nan_ || other.is_nan_) return nan();
   const int scale = scale_ + other.scale_;
   if (!big_ && !other.big_) return from_int128(Int128{small_} * other.small_, scale);
-  Big product = widened();
-  mpz_mul(product.get(), product.get(), other.widened().get());
-  return from_big(std::move(product), scale);
+  return from_big(widened() * other.widened(), scale);
 }
 
 int Numeric::division_scale(const Numeric& divisor) const {
@@ -304,12 +278,11 @@ Numeric Numeric::quotient(const Numeric& divisor, int scale, Rounding rounding) 
   const Big wide_divisor = divisor.widened(std::max(-shift, 0));
   Big result;
   Big rest;
-  mpz_tdiv_qr(result.get(), rest.get(), widened(std::max(shift, 0)).get(), wide_divisor.get());
-  mpz_mul_2exp(rest.get(), rest.get(), 1);
+  mpz_tdiv_qr(result.get_mpz_t(), rest.get_mpz_t(), widened(std::max(shift, 0)).get_mpz_t(), wide_divisor.get_mpz_t());
+  rest <<= 1;
   const bool is_negative = sign() != divisor.sign();
-  const bool is_half_or_more = mpz_cmpabs(rest.get(), wide_divisor.get()) >= 0;
-  if (mpz_sgn(rest.get()) != 0 && rounds_away(rounding, is_negative, is_half_or_more))
-    (is_negative ? mpz_sub_ui : mpz_add_ui)(result.get(), result.get(), 1);
+  const bool is_half_or_more = mpz_cmpabs(rest.get_mpz_t(), wide_divisor.get_mpz_t()) >= 0;
+  if (rest != 0 && rounds_away(rounding, is_negative, is_half_or_more)) result += is_negative ? -1 : 1;
   return from_big(std::move(result), scale);
 }
 
@@ -317,9 +290,7 @@ Numeric Numeric::root(int scale) const {
   if (is_nan_) return *this;
   ASSERT(sign() >= 0 && scale >= 0);
   const int cut_scale = std::max(scale + 1, scale_);  // a digit more than is kept decides the rounding
-  Big result = widened(2 * cut_scale - scale_);
-  mpz_sqrt(result.get(), result.get());
-  return from_big(std::move(result), cut_scale).rounded(scale);
+  return from_big(sqrt(widened(2 * cut_scale - scale_)), cut_scale).rounded(scale);
 }
 
 bool Numeric::operator==(const Numeric& other) const { return scale_ == other.scale_ && compare(*this, other) == 0; }
@@ -330,7 +301,7 @@ std::weak_ordering compare(const Numeric& left, const Numeric& right) {
   const auto small_left = left.shifted(scale - left.scale_);
   const auto small_right = right.shifted(scale - right.scale_);
   if (small_left && small_right) return *small_left <=> *small_right;
-  return mpz_cmp(left.widened(scale - left.scale_).get(), right.widened(scale - right.scale_).get()) <=> 0;
+  return cmp(left.widened(scale - left.scale_), right.widened(scale - right.scale_)) <=> 0;
 }
 
 SqlResult<Numeric> divide(const Numeric& dividend, const Numeric& divisor) {
