@@ -8,6 +8,7 @@
 #include "engine/base/calendar.h"
 #include "engine/base/work.h"
 #include "services/tables/language/duration.h"
+#include "services/tables/language/elements.h"
 #include "services/tables/language/number.h"
 #include "services/tables/language/parser.h"
 #include "services/tables/language/vector_value.h"
@@ -237,12 +238,6 @@ Result<Bytes> element_bytes(const DataType& type, const Term& term, std::string_
   return to_bytes(type, term, what);
 }
 
-void append_sized(Bytes& out, BytesView element) {
-  ByteWriter writer(out);
-  writer.u32_be(static_cast<uint32_t>(element.size()));
-  writer.raw(element);
-}
-
 /// Omitted fields of user-defined types take four bytes each, so a short literal can stand for a large value.
 Status check_literal_size(const DataType& type, BytesView value) {
   constexpr size_t user_literal_bytes_max = 16 << 20;
@@ -279,7 +274,7 @@ Result<Bytes> collection_bytes(const DataType& type, const Term& term, std::stri
   ByteWriter(bytes).u32_be(static_cast<uint32_t>(term.items.size() / each));
   for (size_t i = 0; i < term.items.size(); ++i) {
     TRY(Bytes element, element_bytes(type.arguments()[i % each], term.items[i], what, literal));
-    append_sized(bytes, element);
+    cql::append_item(element, bytes);
     TRY_STATUS(check_literal_size(type, bytes));
   }
   return bytes;
@@ -302,6 +297,21 @@ Result<Bytes> vector_bytes(const DataType& type, const Term& term, std::string_v
   return bytes;
 }
 
+/// Of a tuple or user-defined type. A null pointer is a null field.
+Result<Bytes> fields_bytes(const DataType& type, std::span<const Term* const> fields, std::string_view what) {
+  Bytes bytes;
+  for (size_t i = 0; i < fields.size(); ++i) {
+    if (fields[i] == nullptr || fields[i]->kind == Term::Kind::null) {
+      cql::append_item(std::nullopt, bytes);
+      continue;
+    }
+    TRY(const Bytes field, to_bytes(type.arguments()[i], *fields[i], what));
+    cql::append_item(field, bytes);
+    TRY_STATUS(check_literal_size(type, bytes));
+  }
+  return bytes;
+}
+
 Result<Bytes> tuple_bytes(const DataType& type, const Term& term, std::string_view what) {
   if (term.kind != Term::Kind::tuple) {
     return fail(ErrorCode::invalid_argument, "Invalid {} literal for {} of type {}", literal_name(term), what,
@@ -312,17 +322,10 @@ Result<Bytes> tuple_bytes(const DataType& type, const Term& term, std::string_vi
                 "Invalid tuple literal for {}: too many elements. Type {} expects {} but got {}", what,
                 type.to_string(), type.arguments().size(), term.items.size());
   }
-  Bytes bytes;
-  for (size_t i = 0; i < term.items.size(); ++i) {
-    if (term.items[i].kind == Term::Kind::null) {
-      ByteWriter(bytes).u32_be(0xffffffffU);
-      continue;
-    }
-    TRY(Bytes field, to_bytes(type.arguments()[i], term.items[i], what));
-    append_sized(bytes, field);
-    TRY_STATUS(check_literal_size(type, bytes));
-  }
-  return bytes;
+  std::vector<const Term*> given;
+  given.reserve(term.items.size());
+  for (const Term& item : term.items) given.push_back(&item);
+  return fields_bytes(type, given, what);
 }
 
 Result<Bytes> user_type_bytes(const DataType& type, const Term& term, std::string_view what) {
@@ -334,17 +337,7 @@ Result<Bytes> user_type_bytes(const DataType& type, const Term& term, std::strin
                   type.names().name);
     given[*position] = &term.items[i];
   }
-  Bytes bytes;
-  for (size_t i = 0; i < given.size(); ++i) {
-    if (given[i] == nullptr || given[i]->kind == Term::Kind::null) {
-      ByteWriter(bytes).u32_be(0xffffffffU);
-      continue;
-    }
-    TRY(const Bytes field, to_bytes(type.arguments()[i], *given[i], what));
-    append_sized(bytes, field);
-    TRY_STATUS(check_literal_size(type, bytes));
-  }
-  return bytes;
+  return fields_bytes(type, given, what);
 }
 
 Result<Bytes> hinted_bytes(const DataType& type, const Term& term, std::string_view what) {

@@ -29,4 +29,11 @@ std::string to_text(const DataType& type, BytesView value);
 /// As to_text(), but strings, dates, times and timestamps at the top carry no quotes: what cqlsh shows.
 std::string to_display(const DataType& type, BytesView value);
 
+enum class NullFields : uint8_t { omitted, shown };
+using ScalarPrinter = std::string (*)(const DataType& type, BytesView value);
+
+/// Prints a valid value with the brackets and separators of CQL's literals, and its scalars with `print_scalar`. The
+/// null fields of a tuple are always shown.
+std::string print_literal(const DataType& type, BytesView value, ScalarPrinter print_scalar, NullFields nulls);
+
 }  // namespace asterism::tables

@@ -1,13 +1,13 @@
-// to_text() and to_display().
+// to_text(), to_display() and print_literal().
 #include <bit>
 #include <cmath>
 
 #include "engine/base/calendar.h"
 #include "services/tables/language/duration.h"
+#include "services/tables/language/elements.h"
 #include "services/tables/language/literal.h"
 #include "services/tables/language/number.h"
 #include "services/tables/language/parser.h"
-#include "services/tables/language/vector_value.h"
 
 namespace asterism::tables {
 
@@ -41,79 +41,10 @@ std::string print_timestamp_or_number(int64_t milliseconds, bool quotes) {
   return quoted(print_timestamp(milliseconds), quotes);
 }
 
-std::string print(const DataType& type, BytesView value, bool quotes);
-
-std::string print_collection(const DataType& type, BytesView value) {
-  bool list = type.kind() == TypeKind::list;
-  std::string text(1, list ? '[' : '{');
-  ByteReader in(value);
-  uint32_t count = in.u32_be();
-  for (uint32_t i = 0; i < count && !in.at_end(); ++i) {
-    if (i > 0) text += ", ";
-    text += print(type.key(), in.raw(in.u32_be()), true);
-    if (type.kind() != TypeKind::map) continue;
-    text += ": ";
-    text += print(type.value(), in.raw(in.u32_be()), true);
-  }
-  text += list ? ']' : '}';
-  return text;
-}
-
-std::string print_vector(const DataType& type, BytesView value) {
-  std::vector<std::string> items;
-  for (const BytesView element : split_vector(type, value)) items.push_back(print(type.element(), element, true));
-  return fmt::format("[{}]", fmt::join(items, ", "));
-}
-
-std::string print_tuple(const DataType& type, BytesView value) {
-  std::string text = "(";
-  ByteReader in(value);
-  bool first = true;
-  for (const DataType& part : type.arguments()) {
-    if (!first) text += ", ";
-    first = false;
-    auto size = in.at_end() ? -1 : static_cast<int32_t>(in.u32_be());
-    text += size < 0 ? "null" : print(part, in.raw(static_cast<uint32_t>(size)), true);
-  }
-  return text + ")";
-}
-
-std::string print_user_type(const DataType& type, BytesView value) {
-  const std::vector<std::string>& names = type.names().fields;
-  std::string text;
-  ByteReader in(value);
-  for (size_t i = 0; i < names.size() && !in.at_end(); ++i) {
-    const auto size = static_cast<int32_t>(in.u32_be());
-    if (size < 0) continue;
-    if (!text.empty()) text += ", ";
-    text += cql::quote_identifier(names[i]) + ": ";
-    text += print(type.arguments()[i], in.raw(static_cast<uint32_t>(size)), true);
-  }
-  if (text.empty()) text = cql::quote_identifier(names[0]) + ": null";  // {} would be a set
-  return "{" + text + "}";
-}
-
-/// `value` is valid.
-std::string print(const DataType& type, BytesView value, bool quotes) {
-  switch (type.kind()) {
-    case TypeKind::ascii:
-    case TypeKind::text:
-      return quoted(Bytes(value), quotes);
-    case TypeKind::blob:
-      return "0x" + to_hex(value);
-    case TypeKind::list:
-    case TypeKind::set:
-    case TypeKind::map:
-      return print_collection(type, value);
-    case TypeKind::vector:
-      return print_vector(type, value);
-    case TypeKind::tuple:
-      return print_tuple(type, value);
-    case TypeKind::udt:
-      return print_user_type(type, value);
-    default:
-      break;
-  }
+/// `value` is valid, and its type has no arguments.
+std::string scalar_text(const DataType& type, BytesView value, bool quotes) {
+  if (type.kind() == TypeKind::ascii || type.kind() == TypeKind::text) return quoted(Bytes(value), quotes);
+  if (type.kind() == TypeKind::blob) return "0x" + to_hex(value);
   if (value.empty()) return quotes ? "''" : "";
   const char* from = value.data();
   switch (type.kind()) {
@@ -151,6 +82,8 @@ std::string print(const DataType& type, BytesView value, bool quotes) {
   }
 }
 
+std::string scalar_literal(const DataType& type, BytesView value) { return scalar_text(type, value, true); }
+
 /// ttl() and writetime() give lists with nulls, which are not valid as stored values. None for other values.
 std::optional<std::string> print_stamp_list(const DataType& type, BytesView value) {
   if (type.kind() != TypeKind::list) return std::nullopt;
@@ -169,14 +102,34 @@ std::optional<std::string> print_stamp_list(const DataType& type, BytesView valu
 
 }  // namespace
 
+std::string print_literal(const DataType& type, BytesView value, ScalarPrinter print_scalar, NullFields nulls) {
+  const auto types = type.arguments();
+  if (types.empty()) return print_scalar(type, value);
+  const bool omits_nulls = type.is_user_type() && nulls == NullFields::omitted;
+  std::vector<cql::MaybeView> items = cql::split_collection(type, value);
+  if (type.has_fields() && !omits_nulls) items.resize(types.size());
+  std::string text;
+  for (size_t i = 0; i < items.size(); ++i) {
+    if (!items[i] && omits_nulls) continue;
+    if (!text.empty()) text += type.kind() == TypeKind::map && i % 2 == 1 ? ": " : ", ";
+    if (type.is_user_type()) text += cql::quote_identifier(type.names().fields[i]) + ": ";
+    text += items[i] ? print_literal(types[i % types.size()], *items[i], print_scalar, nulls) : "null";
+  }
+  if (text.empty() && omits_nulls)
+    text = cql::quote_identifier(type.names().fields[0]) + ": null";  // {} would be a set
+  if (type.kind() == TypeKind::tuple) return "(" + text + ")";
+  return type.kind() == TypeKind::list || type.is_vector() ? "[" + text + "]" : "{" + text + "}";
+}
+
 std::string to_text(const DataType& type, BytesView value) {
   if (!validate(type, value)) return "0x" + to_hex(value);
-  return print(type, value, true);
+  return print_literal(type, value, scalar_literal, NullFields::omitted);
 }
 
 std::string to_display(const DataType& type, BytesView value) {
   if (!validate(type, value)) return print_stamp_list(type, value).value_or("0x" + to_hex(value));
-  return print(type, value, false);
+  if (type.arguments().empty()) return scalar_text(type, value, false);
+  return print_literal(type, value, scalar_literal, NullFields::omitted);
 }
 
 }  // namespace asterism::tables

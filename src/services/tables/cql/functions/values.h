@@ -1,21 +1,13 @@
 // Serialized values as the numbers, times and elements that functions compute with.
 #pragma once
 
-#include <optional>
-#include <span>
-#include <vector>
-
 #include "engine/base/calendar.h"
+#include "services/tables/language/elements.h"
 #include "services/tables/language/timeuuid.h"
-#include "services/tables/language/type.h"
 
 namespace asterism::cql {
 
-using tables::DataType;
 using tables::TypeKind;
-
-using MaybeBytes = std::optional<Bytes>;
-using MaybeView = std::optional<BytesView>;
 
 using tables::uuid_epoch_ticks;
 
@@ -51,18 +43,6 @@ Bytes date_of_ms(int64_t ms);
 
 /// The text that Java prints for the value: 1.0E30, and IPv6 addresses that are never shortened.
 std::string cast_to_text(TypeKind from, BytesView value);
-
-/// The elements of a serialized list, set, vector or map (keys and values in turn) or the fields of a tuple or
-/// user-defined type.
-std::vector<MaybeView> split_collection(const DataType& type, BytesView value);
-
-/// The inverse of split_collection(), except for vectors. It neither sorts nor validates.
-Bytes join_collection(TypeKind kind, std::span<const MaybeView> items);
-Bytes join_collection(TypeKind kind, std::span<const MaybeBytes> items);
-/// The same for a vector. No item may be null.
-Bytes join_vector(const DataType& type, std::span<const MaybeBytes> items);
-/// One step of join_collection().
-void append_item(MaybeView item, Bytes& value);
 
 /// Removes null fields, other than the first, from the end of each tuple and user-defined type in a valid value. Equal
 /// values then have equal bytes, whether they were written before or after ALTER TYPE ADD.
