@@ -1,6 +1,5 @@
 #include "services/tables/cli/cql_json.h"
 
-#include <bit>
 #include <boost/json.hpp>
 #include <cmath>
 
@@ -8,7 +7,6 @@
 #include "services/tables/cql/functions/values.h"
 #include "services/tables/language/lexer.h"
 #include "services/tables/language/literal.h"
-#include "services/tables/language/vector_value.h"
 
 namespace asterism {
 namespace {
@@ -16,98 +14,39 @@ namespace {
 using tables::DataType;
 using tables::TypeKind;
 
-template <class Float>
-void append_float(const DataType& type, BytesView value, Float number, std::string& out) {
-  if (std::isfinite(number))
-    out += to_text(type, value);
-  else
-    append_json_string(to_text(type, value), out);
-}
-
-void append_collection(const DataType& type, BytesView value, std::string& out) {
-  const bool map = type.kind() == TypeKind::map;
-  out += map ? '{' : '[';
-  ByteReader in(value);
-  const uint32_t count = in.u32_be();
+void append_map_key(const DataType& type, BytesView value, std::string& out) {
   std::string key;
-  for (uint32_t i = 0; i < count && !in.at_end(); ++i) {
-    if (i > 0) out += ',';
-    const BytesView element = in.raw(in.u32_be());
-    if (!map) {
-      to_json(type.element(), element, out);
-      continue;
+  to_json(type, value, key);
+  if (key.starts_with('"'))
+    out += key;
+  else
+    append_json_string(key, out);
+}
+
+void append_nested(const DataType& type, BytesView value, std::string& out) {
+  const auto types = type.arguments();
+  const bool is_map = type.kind() == TypeKind::map, is_object = is_map || type.is_user_type();
+  std::vector<cql::MaybeView> items = cql::split_collection(type, value);
+  if (type.has_fields()) items.resize(types.size());
+  out += is_object ? '{' : '[';
+  for (size_t i = 0; i < items.size(); ++i) {
+    if (i > 0) out += is_map && i % 2 == 1 ? ':' : ',';
+    if (type.is_user_type()) {
+      append_json_string(type.names().fields[i], out);
+      out += ':';
     }
-    key.clear();
-    to_json(type.key(), element, key);
-    if (key.starts_with('"'))
-      out += key;
-    else
-      append_json_string(key, out);
-    out += ':';
-    to_json(type.value(), in.raw(in.u32_be()), out);
-  }
-  out += map ? '}' : ']';
-}
-
-void append_vector(const DataType& type, BytesView value, std::string& out) {
-  char before = '[';
-  for (const BytesView element : split_vector(type, value)) {
-    out += std::exchange(before, ',');
-    to_json(type.element(), element, out);
-  }
-  out += ']';
-}
-
-void append_tuple(const DataType& type, BytesView value, std::string& out) {
-  ByteReader in(value);
-  char before = '[';
-  for (const DataType& part : type.arguments()) {
-    out += std::exchange(before, ',');
-    const int32_t size = in.at_end() ? -1 : static_cast<int32_t>(in.u32_be());
-    if (size < 0)
+    if (!items[i])
       out += "null";
+    else if (is_map && i % 2 == 0)
+      append_map_key(type.key(), *items[i], out);
     else
-      to_json(part, in.raw(static_cast<uint32_t>(size)), out);
+      to_json(types[i % types.size()], *items[i], out);
   }
-  out += ']';
-}
-
-void append_user_type(const DataType& type, BytesView value, std::string& out) {
-  auto fields = cql::split_collection(type, value);
-  fields.resize(type.arguments().size());
-  for (size_t i = 0; i < fields.size(); ++i) {
-    out += i == 0 ? '{' : ',';
-    append_json_string(type.names().fields[i], out);
-    out += ':';
-    if (fields[i])
-      to_json(type.arguments()[i], *fields[i], out);
-    else
-      out += "null";
-  }
-  out += '}';
+  out += is_object ? '}' : ']';
 }
 
 std::unexpected<Error> wrong_json(const DataType& type, std::string_view what) {
   return fail(ErrorCode::invalid_argument, "{} is no {}", what, type.to_string());
-}
-
-bool is_number(const DataType& type) {
-  using enum TypeKind;
-  switch (type.kind()) {
-    case bigint:
-    case counter:
-    case decimal:
-    case double_:
-    case float_:
-    case int_:
-    case smallint:
-    case timestamp:
-    case tinyint:
-    case varint:
-      return true;
-    default:
-      return false;
-  }
 }
 
 Result<Bytes> from_string(const DataType& type, std::string_view text, const ValueForms& forms) {
@@ -117,16 +56,10 @@ Result<Bytes> from_string(const DataType& type, std::string_view text, const Val
 
 Result<Bytes> from_number(const DataType& type, std::string_view text, const ValueForms& forms) {
   if (type.kind() == TypeKind::date || type.kind() == TypeKind::boolean) return read_value(type, text, forms);
-  if (!is_number(type)) return wrong_json(type, "a number");
+  if (!cql::is_number(type.kind()) && type.kind() != TypeKind::timestamp) return wrong_json(type, "a number");
   if (type.kind() != TypeKind::timestamp) return read_number(type, text);
   const auto whole = read_number(TypeKind::bigint, text);
   return read_value(type, whole ? to_text(TypeKind::bigint, *whole) : std::string(text), forms);
-}
-
-void append_sized(Bytes& out, BytesView element) {
-  ByteWriter writer(out);
-  writer.u32_be(static_cast<uint32_t>(element.size()));
-  writer.raw(element);
 }
 
 Result<Bytes> element_of(const DataType& type, const boost::json::value& value, const ValueForms& forms) {
@@ -134,40 +67,22 @@ Result<Bytes> element_of(const DataType& type, const boost::json::value& value, 
   return from_json(type, value, forms);
 }
 
-Result<Bytes> vector_from_array(const DataType& type, const boost::json::array& array, const ValueForms& forms) {
-  if (array.size() != type.dimension()) return wrong_json(type, "an array of " + plural(array.size(), "element"));
-  Bytes bytes;
-  for (const boost::json::value& value : array) {
-    TRY(const Bytes element, element_of(type.element(), value, forms));
-    append_vector_element(type, element, bytes);
-  }
-  TRY_STATUS(validate(type, bytes));  // an element of fixed size must not be empty
-  return bytes;
-}
-
 Result<Bytes> from_array(const DataType& type, const boost::json::array& array, const ValueForms& forms) {
-  if (type.is_vector()) return vector_from_array(type, array, forms);
-  Bytes bytes;
-  if (type.kind() == TypeKind::tuple) {
-    if (array.size() > type.arguments().size())
-      return fail(ErrorCode::invalid_argument, "{} has {}, and {} are given", type.to_string(),
-                  plural(type.arguments().size(), "field"), array.size());
-    for (size_t i = 0; i < array.size(); ++i) {
-      if (array[i].is_null()) {
-        ByteWriter(bytes).u32_be(0xffffffffU);
-        continue;
-      }
-      TRY(const Bytes field, from_json(type.arguments()[i], array[i], forms));
-      append_sized(bytes, field);
-    }
-    return bytes;
+  const auto types = type.arguments();
+  const bool is_tuple = type.kind() == TypeKind::tuple;
+  if (types.empty() || type.is_user_type() || type.kind() == TypeKind::map) return wrong_json(type, "an array");
+  if (type.is_vector() && array.size() != type.dimension())
+    return wrong_json(type, "an array of " + plural(array.size(), "element"));
+  if (is_tuple && array.size() > types.size())
+    return fail(ErrorCode::invalid_argument, "{} has {}, and {} are given", type.to_string(),
+                plural(types.size(), "field"), array.size());
+  std::vector<cql::MaybeBytes> items(array.size());
+  for (size_t i = 0; i < array.size(); ++i) {
+    if (is_tuple && array[i].is_null()) continue;
+    TRY(items[i], element_of(types[i % types.size()], array[i], forms));
   }
-  if (type.kind() != TypeKind::list && type.kind() != TypeKind::set) return wrong_json(type, "an array");
-  ByteWriter(bytes).u32_be(static_cast<uint32_t>(array.size()));
-  for (const boost::json::value& value : array) {
-    TRY(const Bytes element, element_of(type.element(), value, forms));
-    append_sized(bytes, element);
-  }
+  Bytes bytes = type.is_vector() ? cql::join_vector(type, items) : cql::join_collection(type.kind(), items);
+  if (type.is_vector()) TRY_STATUS(validate(type, bytes));  // an element of fixed size must not be empty
   return type.kind() == TypeKind::set ? normalize(type, bytes) : bytes;
 }
 
@@ -202,15 +117,12 @@ Result<Bytes> from_fields(const DataType& type, const boost::json::object& objec
 Result<Bytes> from_object(const DataType& type, const boost::json::object& object, const ValueForms& forms) {
   if (type.is_user_type()) return from_fields(type, object, forms);
   if (type.kind() != TypeKind::map) return wrong_json(type, "an object");
-  Bytes bytes;
-  ByteWriter(bytes).u32_be(static_cast<uint32_t>(object.size()));
+  std::vector<cql::MaybeBytes> items;
   for (const auto& member : object) {
-    TRY(const Bytes key, key_from(type.key(), {member.key().data(), member.key().size()}, forms));
-    TRY(const Bytes value, element_of(type.value(), member.value(), forms));
-    append_sized(bytes, key);
-    append_sized(bytes, value);
+    TRY(items.emplace_back(), key_from(type.key(), member.key(), forms));
+    TRY(items.emplace_back(), element_of(type.value(), member.value(), forms));
   }
-  return normalize(type, bytes);
+  return normalize(type, cql::join_collection(TypeKind::map, items));
 }
 
 }  // namespace
@@ -231,38 +143,14 @@ void append_json_string(std::string_view text, std::string& out) {
 }
 
 void to_json(const DataType& type, BytesView value, std::string& out) {
-  using enum TypeKind;
-  switch (type.kind()) {
-    case list:
-    case set:
-    case map:
-      return append_collection(type, value, out);
-    case vector:
-      return append_vector(type, value, out);
-    case tuple:
-      return append_tuple(type, value, out);
-    case udt:
-      return append_user_type(type, value, out);
-    default:
-      break;
-  }
-  if (value.empty() && type.kind() != blob) return append_json_string("", out);
-  switch (type.kind()) {
-    case bigint:
-    case counter:
-    case int_:
-    case smallint:
-    case tinyint:
-    case boolean:
-      out += to_text(type, value);
-      return;
-    case float_:
-      return append_float(type, value, std::bit_cast<float>(load_big_endian<uint32_t>(value.data())), out);
-    case double_:
-      return append_float(type, value, std::bit_cast<double>(load_big_endian<uint64_t>(value.data())), out);
-    default:
-      return append_json_string(to_display(type, value), out);
-  }
+  const TypeKind kind = type.kind();
+  if (!type.arguments().empty()) return append_nested(type, value, out);
+  if (value.empty() && kind != TypeKind::blob) return append_json_string("", out);
+  const bool is_finite_float = cql::is_float(kind) && std::isfinite(cql::load_float(kind, value));
+  if (cql::is_integer(kind) || is_finite_float || kind == TypeKind::boolean)
+    out += to_display(type, value);
+  else
+    append_json_string(to_display(type, value), out);
 }
 
 Result<Bytes> from_json(const DataType& type, const boost::json::value& value, const ValueForms& forms) {

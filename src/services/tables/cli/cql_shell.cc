@@ -12,6 +12,7 @@
 #include "front/command/output.h"
 #include "services/tables/cli/cql_access.h"
 #include "services/tables/cli/cql_json.h"
+#include "services/tables/cql/functions/values.h"
 #include "services/tables/language/lexer.h"
 #include "services/tables/language/literal.h"
 #include "services/tables/language/parser.h"
@@ -50,24 +51,6 @@ std::vector<DataType> types_of(const wire::ResultMetadata& metadata) {
     types.push_back(type ? std::move(*type) : DataType(tables::TypeKind::blob));
   }
   return types;
-}
-
-bool is_right_aligned(const DataType& type) {
-  using enum tables::TypeKind;
-  switch (type.kind()) {
-    case bigint:
-    case counter:
-    case decimal:
-    case double_:
-    case float_:
-    case int_:
-    case smallint:
-    case tinyint:
-    case varint:
-      return true;
-    default:
-      return false;
-  }
 }
 
 std::string milliseconds(Duration time) {
@@ -198,7 +181,7 @@ void CqlShell::show_table(const std::vector<DataType>& types, const wire::Rows& 
   if (first) {
     std::vector<TableText::Column> columns;
     for (size_t i = 0; i < types.size(); ++i)
-      columns.push_back({rows.metadata.columns[i].name, is_right_aligned(types[i])});
+      columns.push_back({rows.metadata.columns[i].name, cql::is_number(types[i].kind())});
     page.table.emplace(std::move(columns), use_colours());
   }
   page.table->measure(lines);

@@ -69,52 +69,32 @@ std::string json_scalar_text(TypeKind kind, BytesView value) {
   return text;
 }
 
-Answer<void> print_json_array(const DataType& type, BytesView value, std::string& out) {
-  const auto types = type.arguments();
-  auto items = split_collection(type, value);
-  if (type.kind() == TypeKind::tuple) items.resize(types.size());
-  out += '[';
-  for (size_t i = 0; i < items.size(); ++i) {
-    if (i > 0) out += ", ";
-    TRY_STATUS(print_json(types[i % types.size()], items[i], out));
-  }
-  out += ']';
-  return {};
-}
-
-Answer<void> print_json_map(const DataType& type, BytesView value, std::string& out) {
-  const auto items = split_collection(type, value);
-  out += '{';
-  for (size_t i = 0; i + 1 < items.size(); i += 2) {
-    if (i > 0) out += ", ";
-    std::string key;
-    TRY_STATUS(print_json(type.key(), items[i], key));
-    if (key.starts_with('"')) {
-      out += key;
-    } else {
-      TRY_STATUS(print_json_string(key, out));
-    }
-    out += ": ";
-    TRY_STATUS(print_json(type.value(), items[i + 1], out));
-  }
-  out += '}';
+Answer<void> print_json_map_key(const DataType& type, MaybeView value, std::string& out) {
+  std::string key;
+  TRY_STATUS(print_json(type, value, key));
+  if (!key.starts_with('"')) return print_json_string(key, out);
+  out += key;
   return {};
 }
 
 /// A name that would be folded to lower case when it is read gets quotes of its own.
 std::string json_key(const std::string& name) { return name == folded(name) ? name : fmt::format("\"{}\"", name); }
 
-Answer<void> print_json_fields(const DataType& type, BytesView value, std::string& out) {
-  auto fields = split_collection(type, value);
-  fields.resize(type.arguments().size());
-  out += '{';
-  for (size_t i = 0; i < fields.size(); ++i) {
-    if (i > 0) out += ", ";
-    TRY_STATUS(print_json_string(json_key(type.names().fields[i]), out));
-    out += ": ";
-    TRY_STATUS(print_json(type.arguments()[i], fields[i], out));
+Answer<void> print_json_nested(const DataType& type, BytesView value, std::string& out) {
+  const auto types = type.arguments();
+  const bool is_map = type.kind() == TypeKind::map, is_object = is_map || type.is_user_type();
+  auto items = split_collection(type, value);
+  if (type.has_fields()) items.resize(types.size());
+  out += is_object ? '{' : '[';
+  for (size_t i = 0; i < items.size(); ++i) {
+    if (i > 0) out += is_map && i % 2 == 1 ? ": " : ", ";
+    if (type.is_user_type()) {
+      TRY_STATUS(print_json_string(json_key(type.names().fields[i]), out));
+      out += ": ";
+    }
+    TRY_STATUS((is_map && i % 2 == 0 ? print_json_map_key : print_json)(types[i % types.size()], items[i], out));
   }
-  out += '}';
+  out += is_object ? '}' : ']';
   return {};
 }
 
@@ -128,9 +108,7 @@ Answer<void> print_json(const DataType& type, MaybeView value, std::string& out)
     return {};
   }
   const TypeKind kind = type.kind();
-  if (kind == TypeKind::udt) return print_json_fields(type, *value, out);
-  if (kind == TypeKind::map) return print_json_map(type, *value, out);
-  if (!type.arguments().empty()) return print_json_array(type, *value, out);
+  if (!type.arguments().empty()) return print_json_nested(type, *value, out);
   if (is_text(kind) || is_missing(kind, value)) return print_json_string(*value, out);
   TRY_STATUS(answer(validate(type, *value)));
   const std::string text = json_scalar_text(kind, *value);
