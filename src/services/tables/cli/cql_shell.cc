@@ -46,10 +46,8 @@ Rows come from files and go to files with asterism import and asterism export.)"
 
 std::vector<DataType> types_of(const wire::ResultMetadata& metadata) {
   std::vector<DataType> types;
-  for (const wire::ColumnSpec& column : metadata.columns) {
-    auto type = data_type_of(column.type);
-    types.push_back(type ? std::move(*type) : DataType(tables::TypeKind::blob));
-  }
+  for (const wire::ColumnSpec& column : metadata.columns)
+    types.push_back(data_type_of(column.type).value_or(tables::TypeKind::blob));
   return types;
 }
 

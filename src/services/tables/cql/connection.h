@@ -87,7 +87,6 @@ class Connection final : private Recipient {
   Answer<PreparedPtr> find_prepared(BytesView id);
   Answer<std::vector<BatchEntry>> plan_batch(wire::Batch& batch);
   Answer<QueryOptions> options_for(const Plan& plan, wire::QueryParameters& parameters, int16_t stream, const Ran& ran);
-  void describe_to_client(const Describe& statement, std::string_view keyspace, int16_t stream, Ran& ran);
   void deliver(Outcome&& outcome, int16_t stream, Ran& ran);
   /// send() and send_envelope() for a request that may be traced.
   void reply(wire::ResponseMessage message, int16_t stream, const Ran& ran, std::vector<std::string> warnings = {});

@@ -95,7 +95,9 @@ Answer<QueryOptions> Connection::options_for(const Plan& plan, wire::QueryParame
     trace_statement(*ran.trace, query.text, "Parsed the statement");
   if (auto* description = std::get_if<Describe>(&statement->body)) {
     co_await long_turn();
-    co_return describe_to_client(*description, keyspace, stream, ran);
+    const DescribeContext context{server_.statements_.catalog(), server_.cluster_, server_.options_.cluster_name,
+                                  std::string(keyspace)};
+    co_return deliver(describe(*description, context, version(), stream), stream, ran);
   }
   if (auto* roles = std::get_if<RoleStatement>(&statement->body))
     co_return co_await run_role_statement(*roles, keyspace, stream, ran);
@@ -224,20 +226,6 @@ Answer<std::vector<BatchEntry>> Connection::plan_batch(wire::Batch& batch) {
   options.principal = principal();
   options.trace = ran.trace.get();
   deliver(co_await server_.statements_.execute_batch(batch.type, std::move(*entries), std::move(options)), stream, ran);
-}
-
-void Connection::describe_to_client(const Describe& statement, std::string_view keyspace, int16_t stream, Ran& ran) {
-  auto result = describe(statement, {server_.statements_.catalog(), server_.cluster_, server_.options_.cluster_name,
-                                     std::string(keyspace)});
-  if (!result) return reply(std::move(result.error()), stream, ran);
-  Bytes envelope;
-  auto writer = wire::RowsWriter::create(result->metadata, version(), stream, envelope);
-  if (!writer) return reply(to_error(writer.error()), stream, ran);
-  for (const auto& row : result->rows)
-    for (const auto& cell : row) writer->cell(cell);
-  if (auto status = writer->finish(); !status) return reply(to_error(status.error()), stream, ran);
-  ran.failed = false;
-  reply_rows({.envelope = std::move(envelope), .row_count = result->rows.size()}, ran);
 }
 
 void Connection::deliver(Outcome&& outcome, int16_t stream, Ran& ran) {

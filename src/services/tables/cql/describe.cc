@@ -122,7 +122,7 @@ class Describer {
   Describer(const Describe& statement, const DescribeContext& context)
       : statement_(statement), context_(context), schema_(context.catalog.schema) {}
 
-  Answer<DescribeResult> run();
+  Outcome run(wire::Version version, int16_t stream);
 
  private:
   const VirtualTables& virtual_tables() const { return context_.catalog.virtual_tables; }
@@ -150,7 +150,8 @@ class Describer {
   const Describe& statement_;
   const DescribeContext& context_;
   const tables::Schema& schema_;
-  DescribeResult result_;
+  wire::ResultMetadata metadata_;
+  std::vector<std::vector<Bytes>> rows_;
   bool with_text_ = true;
 };
 
@@ -173,7 +174,7 @@ std::map<std::string, tables::TablePtr> Describer::tables_of(const std::string& 
 void Describer::add(const std::string& keyspace, const char* type, const std::string& name, std::string text) {
   std::vector<Bytes> row{quote_identifier(keyspace), type, quote_identifier(name)};
   if (with_text_) row.push_back(std::move(text));
-  result_.rows.push_back(std::move(row));
+  rows_.push_back(std::move(row));
 }
 
 void Describer::add_table(const Table& table) {
@@ -299,12 +300,12 @@ void Describer::lists() {
   }
 }
 
-Answer<DescribeResult> Describer::run() {
+Outcome Describer::run(wire::Version version, int16_t stream) {
   using Kind = Describe::Kind;
   Answer<void> done;
   with_text_ = !(statement_.kind <= Kind::aggregates);
-  result_.metadata = with_text_ ? text_columns({"keyspace_name", "type", "name", "create_statement"})
-                                : text_columns({"keyspace_name", "type", "name"});
+  metadata_ = with_text_ ? text_columns({"keyspace_name", "type", "name", "create_statement"})
+                         : text_columns({"keyspace_name", "type", "name"});
   switch (statement_.kind) {
     case Kind::keyspaces:
     case Kind::tables:
@@ -314,8 +315,8 @@ Answer<DescribeResult> Describer::run() {
       lists();
       break;
     case Kind::cluster:
-      result_.metadata = text_columns({"cluster", "partitioner", "snitch"});
-      result_.rows = {{context_.cluster_name, Bytes(partitioner), Bytes(snitch)}};
+      metadata_ = text_columns({"cluster", "partitioner", "snitch"});
+      rows_ = {{context_.cluster_name, Bytes(partitioner), Bytes(snitch)}};
       break;
     case Kind::schema:
       for (const auto& name : keyspace_names())
@@ -346,8 +347,8 @@ Answer<DescribeResult> Describer::run() {
       done = one_view();
       break;
   }
-  if (!done) return std::unexpected(std::move(done.error()));
-  return std::move(result_);
+  if (!done) return {std::move(done.error()), {}};
+  return rows_outcome(metadata_, rows_, version, stream);
 }
 
 }  // namespace
@@ -407,8 +408,8 @@ std::string describe_virtual(const Table& table) {
       quote_identifier(table.keyspace), quote_identifier(table.name), definition(table, "VIRTUAL TABLE"));
 }
 
-Answer<DescribeResult> describe(const Describe& statement, const DescribeContext& context) {
-  return Describer(statement, context).run();
+Outcome describe(const Describe& statement, const DescribeContext& context, wire::Version version, int16_t stream) {
+  return Describer(statement, context).run(version, stream);
 }
 
 }  // namespace asterism::cql

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "engine/cluster/cluster_state.h"
-#include "services/tables/cql/plan/plan.h"
+#include "services/tables/cql/execute.h"
 
 namespace asterism::cql {
 
@@ -26,12 +26,8 @@ struct DescribeContext {
   std::string keyspace;  // the session's; may be empty
 };
 
-/// All rows at once, as a RESULT envelope. Paging is not needed: clients accept a page of any size.
-struct DescribeResult {
-  wire::ResultMetadata metadata;
-  std::vector<std::vector<Bytes>> rows;
-};
-/// Errors: invalid, with Cassandra's texts ("'t' not found in keyspace 'ks'").
-Answer<DescribeResult> describe(const Describe& statement, const DescribeContext& context);
+/// All rows at once. Paging is not needed: clients accept a page of any size. Errors: invalid, with Cassandra's texts
+/// ("'t' not found in keyspace 'ks'").
+Outcome describe(const Describe& statement, const DescribeContext& context, wire::Version version, int16_t stream);
 
 }  // namespace asterism::cql

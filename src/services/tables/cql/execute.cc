@@ -30,6 +30,17 @@ wire::Response RowsResult::decoded() const {
   return std::move(*response);
 }
 
+Outcome rows_outcome(const wire::ResultMetadata& metadata, std::span<const std::vector<Bytes>> rows,
+                     wire::Version version, int16_t stream) {
+  RowsResult result{.envelope = {}, .row_count = rows.size()};
+  auto writer = wire::RowsWriter::create(metadata, version, stream, result.envelope);
+  if (!writer) return {to_error(writer.error()), {}};
+  for (const auto& cells : rows)
+    for (const Bytes& cell : cells) writer->cell(cell);
+  if (auto status = writer->finish(); !status) return {to_error(status.error()), {}};
+  return {std::move(result), {}};
+}
+
 StatementExecutor::StatementExecutor(Catalog catalog, tables::TableService& tables, SchemaChanges& changes,
                                      const Clock& clock, Random& random)
     : catalog_(catalog), tables_(tables), changes_(changes), clock_(clock), random_(random) {}

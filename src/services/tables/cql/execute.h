@@ -81,6 +81,10 @@ struct Outcome {
   std::vector<std::string> warnings;  // to send with the answer; rows carry theirs already
 };
 
+/// The rows as one page, or the error if they are too large for an answer.
+Outcome rows_outcome(const wire::ResultMetadata& metadata, std::span<const std::vector<Bytes>> rows,
+                     wire::Version version, int16_t stream);
+
 /// One statement of a BATCH request.
 struct BatchEntry {
   PlanPtr plan;

@@ -75,21 +75,16 @@ std::string shortened(std::string text) {
   return text + "…";
 }
 
-boost::json::array columns_of(const wire::ResultMetadata& metadata, std::vector<tables::DataType>& types) {
-  boost::json::array columns;
-  for (const wire::ColumnSpec& column : metadata.columns) {
-    auto type = data_type_of(column.type);
-    types.push_back(type ? std::move(*type) : tables::DataType(tables::TypeKind::blob));
-    columns.push_back({{"name", column.name}, {"type", types.back().to_string()}});
-  }
-  return columns;
-}
-
 boost::json::object rows_object(const RowsResult& result) {
   const wire::Response response = result.decoded();
   const wire::Rows& rows = std::get<wire::Rows>(response.message);
   std::vector<tables::DataType> types;
-  boost::json::object out{{"kind", "rows"}, {"columns", columns_of(rows.metadata, types)}};
+  boost::json::array columns;
+  for (const wire::ColumnSpec& column : rows.metadata.columns) {
+    types.push_back(data_type_of(column.type).value_or(tables::TypeKind::blob));
+    columns.push_back({{"name", column.name}, {"type", types.back().to_string()}});
+  }
+  boost::json::object out{{"kind", "rows"}, {"columns", std::move(columns)}};
   boost::json::array lines;
   std::vector<std::optional<BytesView>> cells;
   for (wire::RowCursor cursor(rows); cursor.next(cells);) {
@@ -100,24 +95,7 @@ boost::json::object rows_object(const RowsResult& result) {
   }
   out["rows"] = std::move(lines);
   if (rows.metadata.paging_state) out["next"] = to_hex(*rows.metadata.paging_state);
-  boost::json::array warnings;
-  for (const std::string& warning : response.extras.warnings) warnings.emplace_back(warning);
-  if (!warnings.empty()) out["warnings"] = std::move(warnings);
-  return out;
-}
-
-boost::json::object describe_object(const Describe& statement, const DescribeContext& context) {
-  auto result = describe(statement, context);
-  if (!result) return error_object(result.error());
-  std::vector<tables::DataType> types;
-  boost::json::object out{{"kind", "rows"}, {"columns", columns_of(result->metadata, types)}};
-  boost::json::array lines;
-  for (const auto& row : result->rows) {
-    boost::json::array line;
-    for (size_t i = 0; i < row.size(); ++i) line.emplace_back(shortened(to_display(types[i], row[i])));
-    lines.push_back(std::move(line));
-  }
-  out["rows"] = std::move(lines);
+  if (!response.extras.warnings.empty()) out["warnings"] = boost::json::value_from(response.extras.warnings);
   return out;
 }
 
@@ -138,9 +116,7 @@ boost::json::object outcome_object(const Outcome& outcome) {
     out = {{"kind", "keyspace"}, {"keyspace", use->keyspace}};
   else if (const auto* change = std::get_if<wire::SchemaChange>(&outcome.body))
     out = schema_object(*change);
-  boost::json::array warnings;
-  for (const std::string& warning : outcome.warnings) warnings.emplace_back(warning);
-  if (!warnings.empty()) out["warnings"] = std::move(warnings);
+  if (!outcome.warnings.empty()) out["warnings"] = boost::json::value_from(outcome.warnings);
   return out;
 }
 
@@ -194,9 +170,11 @@ Task<std::string> run_json_query(JsonQueryContext context, JsonQuery query) {
   };
   auto statement = parse(query.statement);
   if (!statement) co_return answered(error_object({wire::CqlErrorCode::syntax_error, statement.error().message, {}}));
-  if (const auto* description = std::get_if<Describe>(&statement->body))
-    co_return answered(describe_object(
-        *description, {context.statements.catalog(), context.cluster, context.cluster_name, query.keyspace}));
+  if (const auto* description = std::get_if<Describe>(&statement->body)) {
+    const DescribeContext described{context.statements.catalog(), context.cluster, context.cluster_name,
+                                    query.keyspace};
+    co_return answered(outcome_object(describe(*description, described, wire::Version::v4, 0)));
+  }
   if (const auto* roles = std::get_if<RoleStatement>(&statement->body)) {
     RoleRequest request;
     request.principal = context.principal;

@@ -2,6 +2,7 @@
 
 #include "front/access/resource_pattern.h"
 #include "services/tables/cql/plan/plan_schema.h"
+#include "services/tables/language/elements.h"
 #include "services/tables/protocol/answer.h"
 
 namespace asterism::cql {
@@ -90,16 +91,7 @@ class Listing {
   void text_column(std::string name) { column(std::move(name), {.id = wire::TypeId::varchar}); }
   void row(std::vector<Bytes> cells) { rows_.push_back(std::move(cells)); }
 
-  Outcome finish() {
-    RowsResult result;
-    auto writer = wire::RowsWriter::create(metadata_, request_.version, request_.stream, result.envelope);
-    if (!writer) return {to_error(writer.error()), {}};
-    for (const auto& cells : rows_)
-      for (const Bytes& cell : cells) writer->cell(cell);
-    if (auto status = writer->finish(); !status) return {to_error(status.error()), {}};
-    result.row_count = rows_.size();
-    return {std::move(result), {}};
-  }
+  Outcome finish() const { return rows_outcome(metadata_, rows_, request_.version, request_.stream); }
 
  private:
   std::string table_;
@@ -109,19 +101,6 @@ class Listing {
 };
 
 Bytes boolean(bool value) { return Bytes(1, value ? '\1' : '\0'); }
-
-Bytes text_map(const std::map<std::string, std::string>& values) {
-  Bytes bytes;
-  ByteWriter out(bytes);
-  out.u32_be(static_cast<uint32_t>(values.size()));
-  for (const auto& [key, value] : values) {
-    for (const std::string* part : {&key, &value}) {
-      out.u32_be(static_cast<uint32_t>(part->size()));
-      out.raw(*part);
-    }
-  }
-  return bytes;
-}
 
 }  // namespace
 
@@ -241,7 +220,7 @@ class RoleStatements::Run {
       if (statement.users) {
         if (role.login) listing.row({name, boolean(access_.rights(name)->superuser), "ALL"});
       } else {
-        listing.row({name, boolean(role.superuser), boolean(role.login), text_map(role.options), "ALL"});
+        listing.row({name, boolean(role.superuser), boolean(role.login), join_texts(role.options), "ALL"});
       }
     }
     co_return listing.finish();

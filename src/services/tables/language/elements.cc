@@ -50,6 +50,12 @@ Bytes join_collection(TypeKind kind, std::span<const MaybeBytes> items) {
   return join_collection(kind, std::vector<MaybeView>(items.begin(), items.end()));
 }
 
+Bytes join_texts(const std::map<std::string, std::string>& texts) {
+  std::vector<MaybeView> items;
+  for (const auto& [key, value] : texts) items.insert(items.end(), {key, value});
+  return join_collection(TypeKind::map, items);
+}
+
 Bytes join_vector(const DataType& type, std::span<const MaybeBytes> items) {
   Bytes value;
   for (const MaybeBytes& item : items) append_vector_element(type, *item, value);

@@ -5,6 +5,7 @@
 #include <span>
 #include <vector>
 
+#include <map>
 #include "services/tables/language/type.h"
 
 namespace asterism::cql {
@@ -23,6 +24,8 @@ Bytes join_collection(tables::TypeKind kind, std::span<const MaybeView> items);
 Bytes join_collection(tables::TypeKind kind, std::span<const MaybeBytes> items);
 /// The same for a vector. No item may be null.
 Bytes join_vector(const DataType& type, std::span<const MaybeBytes> items);
+/// The same for a map<text, text>.
+Bytes join_texts(const std::map<std::string, std::string>& texts);
 /// One step of join_collection().
 void append_item(MaybeView item, Bytes& value);
 

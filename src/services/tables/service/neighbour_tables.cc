@@ -33,8 +33,7 @@ std::unexpected<Error> neighbour_error(const wire::ErrorResponse& error) {
 }
 
 tables::DataType type_of_column(const wire::ColumnSpec& column) {
-  auto type = data_type_of(column.type);
-  return type ? std::move(*type) : tables::DataType(tables::TypeKind::blob);
+  return data_type_of(column.type).value_or(tables::TypeKind::blob);
 }
 
 /// Collections, tuples and user-defined types are written as CQL's literals.
