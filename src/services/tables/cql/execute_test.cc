@@ -818,7 +818,7 @@ TEST_F(Execute, FailuresOfRequests) {
 
 class Numbers final : public VirtualTable {
  public:
-  const TablePtr& table() const override { return table_; }
+  Numbers() : VirtualTable(declared()) {}
   Task<tables::Served<tables::ReadPage>> read(const tables::ReadCommand& command, const QueryOptions&) const override {
     std::vector<VirtualRow> rows;
     for (int i = 0; i < 10; ++i) {
@@ -828,10 +828,11 @@ class Numbers final : public VirtualTable {
   }
 
  private:
-  TablePtr table_ = make_virtual_table("system", "numbers",
-                                       {{"note", "text", ColumnKind::regular},
-                                        {"parity", "text", ColumnKind::partition_key},
-                                        {"n", "int", ColumnKind::clustering, true}});
+  static TablePtr declared() {
+    tables::Table table = *declare_table("system", "numbers", {"note text", "p parity text", "c n int"});
+    table.columns[1].descending = true;
+    return std::make_shared<tables::Table>(std::move(table));
+  }
 };
 
 TEST_F(Execute, VirtualTables) {

@@ -73,9 +73,11 @@ Bytes built_view_numbers(const tables::Schema& schema, const tables::Replica& re
 /// A member that does not answer has the status STARTED.
 class ViewBuildStatus final : public VirtualTable {
  public:
-  ViewBuildStatus(Member& member, const tables::Schema& schema) : member_(member), schema_(schema) {}
-
-  const tables::TablePtr& table() const override { return table_; }
+  ViewBuildStatus(Member& member, const tables::Schema& schema)
+      : VirtualTable(declare_table("system_distributed", "view_build_status",
+                                   {"p keyspace_name text", "p view_name text", "c host_id uuid", "status text"})),
+        member_(member),
+        schema_(schema) {}
 
   Task<tables::Served<tables::ReadPage>> read(const tables::ReadCommand& command, const QueryOptions&) const override {
     std::vector<NodeId> members;
@@ -106,9 +108,6 @@ class ViewBuildStatus final : public VirtualTable {
 
   Member& member_;
   const tables::Schema& schema_;
-  const tables::TablePtr table_ =
-      declare_table("system_distributed", "view_build_status",
-                    {"p keyspace_name text", "p view_name text", "c host_id uuid", "status text"});
 };
 
 }  // namespace

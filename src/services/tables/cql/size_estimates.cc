@@ -71,9 +71,7 @@ bool asks_for(const tables::ReadCommand& command, const tables::Table& table) {
 class EstimatesTable final : public VirtualTable {
  public:
   EstimatesTable(tables::TablePtr table, NodeId self, const tables::Schema& schema, const tables::Replica& replica)
-      : table_(std::move(table)), self_(self), schema_(schema), replica_(replica) {}
-
-  const tables::TablePtr& table() const override { return table_; }
+      : VirtualTable(std::move(table)), self_(self), schema_(schema), replica_(replica) {}
 
   Task<tables::Served<tables::ReadPage>> read(const tables::ReadCommand& command, const QueryOptions&) const override {
     std::vector<tables::TablePtr> wanted;
@@ -126,7 +124,6 @@ class EstimatesTable final : public VirtualTable {
         .take();
   }
 
-  const tables::TablePtr table_;
   const NodeId self_;
   const tables::Schema& schema_;
   const tables::Replica& replica_;

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "services/tables/cql/functions/values.h"
 #include "services/tables/cql/virtual_read.h"
 
 namespace asterism::cql {
@@ -18,11 +19,13 @@ class RowMaker {
 
   RowMaker& raw(std::string_view column, Bytes value);
   RowMaker& text(std::string_view column, std::string_view value) { return raw(column, Bytes(value)); }
-  RowMaker& i32(std::string_view column, int32_t value);
-  RowMaker& i64(std::string_view column, int64_t value);
+  RowMaker& i32(std::string_view column, int32_t value) { return raw(column, int_value(value)); }
+  RowMaker& i64(std::string_view column, int64_t value) { return raw(column, long_value(value)); }
   RowMaker& boolean(std::string_view column, bool value) { return raw(column, Bytes(1, value ? '\1' : '\0')); }
   RowMaker& text_set(std::string_view column, const std::set<std::string>& values);
-  RowMaker& text_map(std::string_view column, const std::map<std::string, std::string>& values);
+  RowMaker& text_map(std::string_view column, const std::map<std::string, std::string>& values) {
+    return raw(column, join_texts(values));
+  }
   /// From what a WITH clause says; null where that is no value of the column's type.
   RowMaker& option(std::string_view column, std::string_view text);
   VirtualRow take() { return std::move(row_); }
@@ -32,26 +35,11 @@ class RowMaker {
   VirtualRow row_;
 };
 
-/// A virtual table whose rows a function makes, once for each page.
-class FunctionTable final : public VirtualTable {
- public:
-  using Function = std::function<std::vector<VirtualRow>(const tables::Table&)>;
-  FunctionTable(tables::TablePtr table, Function function) : table_(std::move(table)), function_(std::move(function)) {}
-  const tables::TablePtr& table() const override { return table_; }
-  Task<tables::Served<tables::ReadPage>> read(const tables::ReadCommand& command, const QueryOptions&) const override {
-    return finished(tables::Served<tables::ReadPage>(read_virtual(*table_, function_(*table_), command)));
-  }
+using MakeRows = std::function<std::vector<VirtualRow>(const tables::Table&)>;
 
- private:
-  tables::TablePtr table_;
-  Function function_;
-};
-
-/// A column is its name and type, behind "p " for the partition key and "c " for clustering columns.
-tables::TablePtr declare_table(std::string keyspace, std::string name, const std::vector<std::string>& columns);
-/// The columns are those of declare_table().
+/// A virtual table whose rows a function makes, once for each page. The columns are those of declare_table().
 std::unique_ptr<VirtualTable> function_table(std::string keyspace, std::string name, std::vector<std::string> columns,
-                                             FunctionTable::Function function);
+                                             MakeRows make_rows);
 
 /// system_schema and system_virtual_schema. `tables` is described too and must outlive them.
 void add_schema_tables(VirtualTables& tables, const tables::Schema& schema);

@@ -195,9 +195,7 @@ class TableOfTables final : public VirtualTable {
   using AddRows = void (*)(const Table& table, const Table& of, Rows& rows);
 
   TableOfTables(tables::TablePtr table, const Schema& schema, const VirtualTables& tables, AddRows add_rows)
-      : table_(std::move(table)), schema_(schema), tables_(tables), add_rows_(add_rows) {}
-
-  const tables::TablePtr& table() const override { return table_; }
+      : VirtualTable(std::move(table)), schema_(schema), tables_(tables), add_rows_(add_rows) {}
 
   Task<tables::Served<tables::ReadPage>> read(const tables::ReadCommand& command, const QueryOptions&) const override {
     std::vector<tables::TablePtr> listed = real_tables(schema_, tables_);
@@ -224,7 +222,6 @@ class TableOfTables final : public VirtualTable {
     return page;
   }
 
-  const tables::TablePtr table_;
   const Schema& schema_;
   const VirtualTables& tables_;
   const AddRows add_rows_;

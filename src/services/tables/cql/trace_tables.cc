@@ -22,9 +22,7 @@ void set_trace_host(RowMaker& row, std::string_view column, const std::string& h
 class TraceTable final : public VirtualTable {
  public:
   TraceTable(tables::TablePtr table, tables::TraceStore* store, const ClusterState& cluster)
-      : table_(std::move(table)), store_(store), cluster_(cluster) {}
-
-  const tables::TablePtr& table() const override { return table_; }
+      : VirtualTable(std::move(table)), store_(store), cluster_(cluster) {}
 
   Task<tables::Served<tables::ReadPage>> read(const tables::ReadCommand& command,
                                               const QueryOptions& options) const override {
@@ -108,7 +106,6 @@ class TraceTable final : public VirtualTable {
     }
   }
 
-  tables::TablePtr table_;
   tables::TraceStore* store_;
   const ClusterState& cluster_;
   mutable Semaphore scans_{1};  // a scan holds the traces of all nodes in memory

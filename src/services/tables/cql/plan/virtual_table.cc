@@ -20,31 +20,26 @@ const VirtualTable* VirtualTables::find(std::string_view keyspace, std::string_v
   return table == tables->second.end() ? nullptr : table->second.get();
 }
 
-tables::TablePtr make_virtual_table(std::string keyspace, std::string name, std::vector<VirtualColumn> columns) {
-  using tables::ColumnKind;
+tables::TablePtr declare_table(std::string keyspace, std::string name, const std::vector<std::string>& columns) {
   auto table = std::make_shared<tables::Table>();
-  std::vector<VirtualColumn> sorted;
-  for (ColumnKind kind :
-       {ColumnKind::partition_key, ColumnKind::clustering, ColumnKind::static_, ColumnKind::regular}) {
-    const auto first = static_cast<std::ptrdiff_t>(sorted.size());
-    for (VirtualColumn& column : columns) {
-      if (column.kind == kind) sorted.push_back(column);
-    }
-    if (kind == ColumnKind::static_ || kind == ColumnKind::regular) {
-      std::sort(sorted.begin() + first, sorted.end(), [](const auto& a, const auto& b) { return a.name < b.name; });
-    }
-  }
-  for (VirtualColumn& from : sorted) {
-    tables::Column column;
-    column.id = table->next_column++;
-    column.position = static_cast<uint32_t>(table->count(from.kind));
-    auto type = tables::DataType::parse(from.type);
+  for (std::string_view text : columns) {
+    tables::Column& column = table->columns.emplace_back();
+    column.kind = tables::ColumnKind::regular;
+    if (text.starts_with("p ")) column.kind = tables::ColumnKind::partition_key;
+    if (text.starts_with("c ")) column.kind = tables::ColumnKind::clustering;
+    if (column.is_key()) text.remove_prefix(2);
+    column.position = static_cast<uint32_t>(table->columns.size());  // for the order of the key
+    column.name = text.substr(0, text.find(' '));
+    auto type = tables::DataType::parse(text.substr(column.name.size()));
     ASSERT(type.has_value());
     column.type = std::move(*type);
-    column.name = std::move(from.name);
-    column.kind = from.kind;
-    column.descending = from.descending;
-    table->columns.push_back(std::move(column));
+  }
+  std::ranges::sort(table->columns, {}, [](const tables::Column& column) {
+    return std::tuple(column.kind, column.is_key() ? column.position : 0, std::string_view(column.name));
+  });
+  for (std::map<tables::ColumnKind, uint32_t> counts; tables::Column & column : table->columns) {
+    column.id = table->next_column++;
+    column.position = counts[column.kind]++;
   }
   // A name-based UUID of version 3's shape.
   ByteWriter id(table->id);

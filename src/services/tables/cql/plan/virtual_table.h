@@ -19,12 +19,15 @@ using VirtualRow = std::vector<std::optional<Bytes>>;
 /// SELECT treats it as any table: filters, functions, limits and paging work. Everything that writes is refused.
 class VirtualTable {
  public:
+  explicit VirtualTable(tables::TablePtr table) : table_(std::move(table)) {}
   virtual ~VirtualTable() = default;
-  /// Its columns, in the order that Table wants. Stays the same for the life of the object.
-  virtual const tables::TablePtr& table() const = 0;
+  const tables::TablePtr& table() const { return table_; }
   /// One page, which read_virtual() makes of rows. The arguments must outlive the task.
   virtual Task<tables::Served<tables::ReadPage>> read(const tables::ReadCommand& command,
                                                       const QueryOptions& options) const = 0;
+
+ protected:
+  const tables::TablePtr table_;
 };
 
 /// The virtual tables of a node, by keyspace and name.
@@ -43,15 +46,8 @@ class VirtualTables {
   std::map<std::string, Tables, std::less<>> keyspaces_;
 };
 
-/// A Table for virtual_table.h's users: ids, positions and the order of columns are filled in.
-struct VirtualColumn {
-  std::string name;
-  std::string type;  // CQL
-  tables::ColumnKind kind = tables::ColumnKind::regular;
-  bool descending = false;
-};
-/// Key columns come in key order; the types must parse (ASSERT). The id is made from the names, so it is the same on
-/// every node.
-tables::TablePtr make_virtual_table(std::string keyspace, std::string name, std::vector<VirtualColumn> columns);
+/// A column is its name and type, behind "p " for the partition key and "c " for clustering columns. Key columns come
+/// in key order; the types must parse (ASSERT). The id is made from the names, so it is the same on every node.
+tables::TablePtr declare_table(std::string keyspace, std::string name, const std::vector<std::string>& columns);
 
 }  // namespace asterism::cql
