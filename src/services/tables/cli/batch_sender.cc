@@ -44,12 +44,9 @@ BatchSender::BatchSender(RealCore& core, CqlCluster& cluster, BatchSenderOptions
   if (!options_.adds_to_counters) options_.statement += " USING TIMESTAMP ?";
 }
 
-Task<Status> BatchSender::open(std::vector<RingNode> ring) {
-  for (RingNode& node : ring) {
-    for (int64_t token : node.tokens) ring_.emplace_back(token, nodes_.size());
-    nodes_.emplace_back().known = std::move(node);
-  }
-  std::ranges::sort(ring_);
+Task<Status> BatchSender::open(ClientRing ring) {
+  ring_ = std::move(ring);
+  for (const Address& address : ring_.nodes) nodes_.emplace_back().address = address;
   Status last = fail(ErrorCode::unavailable, "no node answers");
   bool any = false;
   for (Node& node : nodes_) {
@@ -67,12 +64,9 @@ Task<Status> BatchSender::open(std::vector<RingNode> ring) {
 /// And prepares the statement, whose id is the same on every node.
 Task<Status> BatchSender::connect(Node& node) {
   CO_TRY(std::shared_ptr<CqlClient> client,
-         co_await cluster_.connect_to(node.known.address, sender_connect_limit, batch_version));
-  CO_TRY(const auto reply, co_await client->prepare(options_.statement, core_.executor().now() + sender_connect_limit));
-  if (reply.error()) co_return fail(error_of(*reply.error()));
-  const auto* prepared = reply.get<wire::Prepared>();
-  if (!prepared) co_return fail(ErrorCode::corrupt, "the server answered PREPARE with something else");
-  prepared_id_ = prepared->id;
+         co_await cluster_.connect_to(node.address, sender_connect_limit, batch_version));
+  CO_TRY(prepared_id_,
+         co_await prepare_statement(*client, options_.statement, core_.executor().now() + sender_connect_limit));
   node.client = std::move(client);
   co_return Status{};
 }
@@ -109,12 +103,7 @@ void BatchSender::put(const Row& row, const Run& run, Batch& batch) const {
 }
 
 std::optional<size_t> BatchSender::add(int64_t token, BytesView values, int64_t timestamp_us, uint64_t stretch) {
-  size_t at = 0;
-  if (!ring_.empty()) {
-    auto owner = std::ranges::lower_bound(ring_, token, {}, &std::pair<int64_t, uint32_t>::first);
-    if (owner == ring_.end()) owner = ring_.begin();
-    at = owner->second;
-  }
+  const size_t at = ring_.owner_of(token);
   Run& run = nodes_[at].run;
   const size_t offset = run.values.size();
   if (options_.adds_to_counters)

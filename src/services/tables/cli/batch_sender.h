@@ -44,7 +44,7 @@ class BatchSender {
 
   /// Connects to all nodes that can be reached, one at least. Errors: those of CqlCluster::connect; what the server
   /// says of the statement.
-  Task<Status> open(std::vector<RingNode> ring);
+  Task<Status> open(ClientRing ring);
 
   /// Puts a row into the run of the node that owns its token, and names that node where the run is full: it must be
   /// sent before the next row comes. Rows arrive in any order and perhaps twice, so each has its own timestamp.
@@ -75,7 +75,7 @@ class BatchSender {
     std::vector<Row> rows;
   };
   struct Node {
-    RingNode known;
+    Address address;
     std::shared_ptr<cql::CqlClient> client;
     Instant avoid_until{0};
     Run run;
@@ -102,7 +102,7 @@ class BatchSender {
   BatchSenderOptions options_;
   std::function<void(const BatchPart&)> acknowledged_;
   std::vector<Node> nodes_;
-  std::vector<std::pair<int64_t, uint32_t>> ring_;  // tokens, sorted, with their nodes
+  ClientRing ring_;
   Bytes prepared_id_;
   Semaphore batches_, bytes_;
   Instant latest_answer_{0};

@@ -75,12 +75,7 @@ Bytes BenchRun::request(BenchKind kind, uint64_t key, int64_t token) const {
 
 /// To the node that owns the token, as drivers do; to any where it does not answer. Null where none does.
 BenchRun::Connection* BenchRun::choose(int64_t token) {
-  size_t node = turn_ % std::max<size_t>(1, nodes_);
-  if (!ring_.empty()) {
-    auto owner = std::ranges::lower_bound(ring_, token, {}, &std::pair<int64_t, size_t>::first);
-    if (owner == ring_.end()) owner = ring_.begin();
-    node = owner->second;
-  }
+  const size_t node = ring_.tokens.empty() ? turn_ % nodes_ : ring_.owner_of(token);
   const auto usable = [](const Connection& each) { return each.client && !each.client->closed(); };
   ++turn_;
   // Connections take turns over the nodes.

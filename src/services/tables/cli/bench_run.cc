@@ -140,16 +140,13 @@ Task<Status> BenchRun::run() {
 
 Task<Status> BenchRun::connect() {
   CO_TRY(const auto client, co_await cluster_->connect(connect_limit, bench_version));
-  CO_TRY(const auto ring, co_await read_ring(*client, cluster_->nodes(), core_.executor().now() + bench_schema_limit));
-  nodes_ = ring.size();
+  CO_TRY(ring_, co_await read_ring(*client, cluster_->nodes(), core_.executor().now() + bench_schema_limit));
+  nodes_ = ring_.nodes.size();
   std::set<std::string> hosts;
-  for (const auto& node : ring) hosts.insert(node.address.host);
+  for (const Address& node : ring_.nodes) hosts.insert(node.host);
   machines_ = hosts.size();
-  for (size_t i = 0; i < nodes_; ++i)
-    for (int64_t token : ring[i].tokens) ring_.emplace_back(token, i);
-  std::ranges::sort(ring_);
   const size_t wanted = options_.connections > 0 ? options_.connections : 2 * nodes_;
-  for (size_t i = 0; i < wanted; ++i) connections_.push_back({ring[i % nodes_].address, nullptr});
+  for (size_t i = 0; i < wanted; ++i) connections_.push_back({ring_.nodes[i % nodes_], nullptr});
   co_return Status{};
 }
 
@@ -161,12 +158,9 @@ Task<Status> BenchRun::open_connection(Connection& connection) {
   if (reads()) texts.emplace(BenchKind::write, work_of(kind_).table.insert);
   const std::string name = fmt::format("{}.{}", keyspace, table());
   for (const auto& [kind, text] : texts) {
-    CO_TRY(const auto reply, co_await client->prepare(fmt::format(fmt::runtime(text), name, scan_rows),
-                                                      core_.executor().now() + connect_limit));
-    if (reply.error()) co_return fail(error_of(*reply.error()));
-    const auto* prepared = reply.get<wire::Prepared>();
-    if (!prepared) co_return fail(ErrorCode::corrupt, "the server answered PREPARE with something else");
-    prepared_[static_cast<size_t>(kind)] = prepared->id;
+    CO_TRY(prepared_[static_cast<size_t>(kind)],
+           co_await prepare_statement(*client, fmt::format(fmt::runtime(text), name, scan_rows),
+                                      core_.executor().now() + connect_limit));
   }
   connection.client = std::move(client);
   co_return Status{};

@@ -112,7 +112,7 @@ class BenchRun {
   std::unique_ptr<ServerLoad> load_;
   size_t nodes_ = 0, machines_ = 0;
   std::vector<Connection> connections_;
-  std::vector<std::pair<int64_t, size_t>> ring_;  // tokens, sorted, and the node that owns the range up to each
+  ClientRing ring_;
   size_t turn_ = 0;
   std::array<Bytes, bench_kinds> prepared_;
   Bytes noise_;  // values are parts of it

@@ -54,7 +54,7 @@ class ExportRun {
   Status open_output();
   Status write_out();
   Status close_output();
-  void cut_ranges(const std::vector<RingNode>& ring);
+  void cut_ranges(const ClientRing& ring);
   std::string statement_of(const ExportRange& range) const;
   Task<Result<std::shared_ptr<cql::CqlClient>>> client_of(size_t node);
   Task<void> work();
@@ -113,13 +113,10 @@ Status ExportRun::close_output() {
   return sync_folder(slash == std::string::npos ? "." : options_.file.substr(0, slash + 1));
 }
 
-void ExportRun::cut_ranges(const std::vector<RingNode>& ring) {
-  std::vector<std::pair<int64_t, size_t>> ends;
-  for (size_t i = 0; i < ring.size(); ++i)
-    for (int64_t token : ring[i].tokens) ends.emplace_back(token, i);
-  std::ranges::sort(ends);
+void ExportRun::cut_ranges(const ClientRing& ring) {
+  std::vector<ClientRing::Token> ends = ring.tokens;
   // The range after the last token belongs to the first one's owner.
-  if (ends.empty() || ends.back().first != INT64_MAX) ends.emplace_back(INT64_MAX, ends.empty() ? 0 : ends[0].second);
+  if (ends.empty() || ends.back().first != INT64_MAX) ends.emplace_back(INT64_MAX, ring.owner_of(INT64_MAX));
   int64_t after = INT64_MIN;
   for (const auto& [end, node] : ends) {
     while (static_cast<uint64_t>(end) - static_cast<uint64_t>(after) > uint64_t{1} << range_bits) {
@@ -293,7 +290,7 @@ Task<Status> ExportRun::run() {
   CO_TRY(table_, co_await read_table(*client, keyspace, table, core_.executor().now() + export_schema_limit));
   CO_TRY(columns_, choose_columns(table_, split_names(options_.columns)));
   CO_TRY(const auto ring, co_await read_ring(*client, cluster_->nodes(), core_.executor().now() + export_schema_limit));
-  for (const RingNode& node : ring) nodes_.push_back({node.address, nullptr});
+  for (const Address& address : ring.nodes) nodes_.push_back({address, nullptr});
   cut_ranges(ring);
   CO_TRY_STATUS(open_output());
   append_header();

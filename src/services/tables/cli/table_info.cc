@@ -1,9 +1,10 @@
 #include "services/tables/cli/table_info.h"
 
 #include <algorithm>
-#include <charconv>
 
+#include "engine/base/contains.h"
 #include "engine/base/csv.h"
+#include "engine/base/parse_as.h"
 #include "front/command/output.h"
 #include "services/tables/cli/text_value.h"
 #include "services/tables/cql/functions/values.h"
@@ -62,23 +63,12 @@ Result<TableColumn> column_of(const SystemRow& row, const tables::UserTypes& typ
   return column;
 }
 
-std::vector<int64_t> tokens_of(const std::optional<Bytes>& cell) {
-  std::vector<int64_t> tokens;
-  if (!cell) return tokens;
-  ByteReader in(*cell);
-  for (uint32_t left = in.u32_be(); left > 0 && !in.at_end(); --left) {
-    const BytesView text = in.raw(in.u32_be());
-    int64_t token = 0;
-    if (std::from_chars(text.data(), text.data() + text.size(), token).ec == std::errc()) tokens.push_back(token);
-  }
-  return tokens;
-}
-
-std::optional<RingNode> node_of(const SystemRow& row) {
-  if (!row[0] || !row[1] || row[1]->size() != 4) return std::nullopt;
+void add_node(const SystemRow& row, ClientRing& ring) {
+  if (!row[0] || !row[1] || row[1]->size() != 4) return;
+  for (const std::string& text : list_of_texts(row[2]))
+    if (const auto token = parse_as<int64_t>(text)) ring.tokens.emplace_back(*token, ring.nodes.size());
   const int32_t port = load_big_endian<int32_t>(row[1]->data());
-  const std::string host = to_display(tables::TypeKind::inet, *row[0]);
-  return RingNode{{host, static_cast<uint16_t>(port)}, tokens_of(row[2])};
+  ring.nodes.push_back({to_display(tables::TypeKind::inet, *row[0]), static_cast<uint16_t>(port)});
 }
 
 }  // namespace
@@ -186,22 +176,30 @@ Result<std::vector<TableColumn>> choose_columns(const TableInfo& table, const st
   return chosen;
 }
 
-Task<Result<std::vector<RingNode>>> read_ring(CqlClient& client, std::vector<Address> named, Instant deadline) {
+Task<Result<ClientRing>> read_ring(CqlClient& client, std::vector<Address> named, Instant deadline) {
   cql::CqlQueryOptions options;
   options.consistency = cql::wire::Consistency::one;
-  std::vector<RingNode> nodes;
+  ClientRing ring;
   CO_TRY(auto rows,
          co_await client.query_all("SELECT rpc_address, rpc_port, tokens FROM system.local", deadline, options));
   CO_TRY(auto peers, co_await client.query_all("SELECT native_address, native_port, tokens FROM system.peers_v2",
                                                deadline, options));
   std::ranges::move(peers, std::back_inserter(rows));
-  for (const SystemRow& row : rows)
-    if (auto node = node_of(row)) nodes.push_back(std::move(*node));
-  if (nodes.empty()) co_return fail(ErrorCode::unavailable, "the node knows no cluster yet: try again in a moment");
+  for (const SystemRow& row : rows) add_node(row, ring);
+  std::ranges::sort(ring.tokens);
+  if (ring.nodes.empty())
+    co_return fail(ErrorCode::unavailable, "the node knows no cluster yet: try again in a moment");
   for (Address& address : named)
-    if (std::ranges::none_of(nodes, [&](const RingNode& node) { return node.address == address; }))
-      nodes.push_back({std::move(address), {}});
-  co_return nodes;
+    if (!contains(ring.nodes, address)) ring.nodes.push_back(std::move(address));
+  co_return ring;
+}
+
+Task<Result<Bytes>> prepare_statement(CqlClient& client, std::string text, Instant deadline) {
+  CO_TRY(const CqlReply reply, co_await client.prepare(std::move(text), deadline));
+  if (reply.error()) co_return fail(error_of(*reply.error()));
+  const auto* prepared = reply.get<cql::wire::Prepared>();
+  if (!prepared) co_return fail(ErrorCode::corrupt, "the server answered PREPARE with something else");
+  co_return prepared->id;
 }
 
 bool may_succeed_later(cql::wire::CqlErrorCode code) {

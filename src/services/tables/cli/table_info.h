@@ -1,6 +1,8 @@
 // A table's schema and nodes, for import and export.
 #pragma once
 
+#include <algorithm>
+
 #include <string>
 #include <vector>
 
@@ -39,13 +41,27 @@ Result<std::vector<TableColumn>> choose_columns(const TableInfo& table, const st
 /// "a,b" to names as they are in the schema: quoted ones keep their case, others fold.
 std::vector<std::string> split_names(const std::string& text);
 
-struct RingNode {
-  Address address;
-  std::vector<int64_t> tokens;
+struct ClientRing {
+  using Token = std::pair<int64_t, size_t>;  // and its node's index
+
+  /// The node that answers comes first. At the end, without tokens, come the named ones that the cluster knows by
+  /// another address.
+  std::vector<Address> nodes;
+  std::vector<Token> tokens;  // sorted; each ends a range that its node owns
+
+  /// The index of the node; 0 if there are no tokens.
+  size_t owner_of(int64_t token) const {
+    if (tokens.empty()) return 0;
+    const auto end = std::ranges::lower_bound(tokens, token, {}, &Token::first);
+    return (end == tokens.end() ? tokens.front() : *end).second;
+  }
 };
-/// The node that answers comes first. At the end, without tokens, come those of `named` that the cluster knows by
-/// another address. Errors: those of the client.
-Task<Result<std::vector<RingNode>>> read_ring(cql::CqlClient& client, std::vector<Address> named, Instant deadline);
+
+/// Errors: those of the client.
+Task<Result<ClientRing>> read_ring(cql::CqlClient& client, std::vector<Address> named, Instant deadline);
+
+/// Returns the statement's id, which is the same on every node. Errors: those of the client and of error_of().
+Task<Result<Bytes>> prepare_statement(cql::CqlClient& client, std::string text, Instant deadline);
 
 /// An ERROR response, as an Error: unavailable where another attempt may succeed, else invalid_argument.
 Error error_of(const cql::wire::ErrorResponse& error);
