@@ -4,6 +4,10 @@
 #include <algorithm>
 #include <boost/json.hpp>
 
+#include "engine/base/parse_as.h"
+#include "engine/runtime/in_parallel.h"
+#include "front/command/ask_nodes.h"
+#include "front/command/node_tls.h"
 #include "front/command/output.h"
 #include "services/tables/cli/cql_access.h"
 #include "services/tables/language/parser.h"
@@ -23,6 +27,29 @@ constexpr size_t noise_bytes = 1 << 20;
 
 std::string comment_of(const BenchOptions& options) {
   return fmt::format("{} rows of {} bytes", options.rows, options.value_bytes);
+}
+
+/// How long the node's processors have worked, as GET /metrics says. None if it does not answer.
+Task<std::optional<double>> ask_cpu_seconds(RealCore& core, NodeConfig node) {
+  constexpr std::string_view metric = "\nasterism_process_cpu_seconds_total ";
+  const auto tls = asking_tls(core, node);
+  if (!tls) co_return std::nullopt;
+  HttpCall call;
+  call.to = node.http();
+  call.target = "/metrics";
+  call.headers = headers_for(node);
+  call.limit = 2s;
+  const auto answer = co_await http_call(*tls ? **tls : core.network(), std::move(call));
+  if (!answer || answer->status != 200 || !answer->body.contains(metric)) co_return std::nullopt;
+  const std::string_view rest = std::string_view(answer->body).substr(answer->body.find(metric) + metric.size());
+  co_return parse_as<double>(rest.substr(0, rest.find('\n')));
+}
+
+Task<std::vector<std::optional<double>>> ask_all_cpu_seconds(RealCore& core, std::span<const NodeConfig> nodes) {
+  std::vector<std::optional<double>> seconds(nodes.size());
+  const auto ask = [&](size_t i) -> Task<void> { seconds[i] = co_await ask_cpu_seconds(core, nodes[i]); };
+  co_await in_parallel(nodes.size(), SIZE_MAX, ask);
+  co_return seconds;
 }
 
 double ms_of(Duration time) { return std::chrono::duration<double, std::milli>(time).count(); }
@@ -112,7 +139,8 @@ void BenchRun::await_last_answers() {
 Task<Status> BenchRun::run() {
   CO_TRY(cluster_, CqlCluster::open(core_, options_.access));
   // With an address the folder may be another cluster's.
-  load_ = std::make_unique<ServerLoad>(core_, options_.access.address.empty() ? options_.access.data : "");
+  if (options_.access.address.empty())
+    servers_ = nodes_to_ask(options_.access.data).value_or(std::vector<NodeConfig>());
   CO_TRY_STATUS(co_await connect());
   Status done = co_await make_tables();
   if (done) {
@@ -232,7 +260,7 @@ Task<Status> BenchRun::load() {
 Task<Status> BenchRun::measure() {
   if (stopping_) co_return fail(ErrorCode::closed, "interrupted before it began");
   errors_.clear();
-  co_await load_->begin();
+  const auto cpu_before_s = co_await ask_all_cpu_seconds(core_, servers_);
   begun_ = core_.executor().now();
   end_ = begun_ + std::chrono::seconds(options_.seconds);
   for (uint32_t i = 0; i < options_.concurrency; ++i) workers_.spawn(work());
@@ -254,7 +282,12 @@ Task<Status> BenchRun::measure() {
     late_ = due > due_ ? due - due_ : 0;
   }
   if (unanswered_ > 0) errors_[fmt::format("no answer within {} s of the end", last_answers / 1s)] += unanswered_;
-  if (load_->size() > 0) used_ = co_await load_->end();
+  const auto cpu_after_s = co_await ask_all_cpu_seconds(core_, servers_);
+  for (size_t i = 0; i < servers_.size(); ++i) {
+    if (!cpu_before_s[i] || cpu_after_s[i] < cpu_before_s[i]) continue;
+    ++cpu_nodes_;
+    cpu_s_ += *cpu_after_s[i] - *cpu_before_s[i];
+  }
   co_return Status{};
 }
 
@@ -297,10 +330,8 @@ std::string BenchRun::summary() const {
   }
   for (size_t i = 0; i < bench_kinds; ++i)
     if (figures_[i].time.count() > 0) kinds[to_string(static_cast<BenchKind>(i))] = json_of(figures_[i], seconds);
-  const bool known = used_ && used_->nodes > 0 && sum.time.count() > 0;
-  const double cpu_us =
-      known ? std::chrono::duration<double, std::micro>(used_->time).count() / static_cast<double>(sum.time.count())
-            : 0;
+  const bool known = cpu_nodes_ > 0 && sum.time.count() > 0;
+  const double cpu_us = known ? cpu_s_ * 1e6 / static_cast<double>(sum.time.count()) : 0;
   if (options_.json) {
     boost::json::object out = json_of(sum, seconds);
     out["event"] = "bench";
@@ -314,7 +345,7 @@ std::string BenchRun::summary() const {
     out["durability"] = options_.relaxed ? "relaxed" : "synced";
     out["not_begun"] = late_;
     out["cpu_us_per_operation"] = known ? boost::json::value(cpu_us) : boost::json::value();
-    out["cpu_nodes"] = used_ ? used_->nodes : 0;
+    out["cpu_nodes"] = cpu_nodes_;
     return boost::json::serialize(out);
   }
   std::string text =
@@ -336,8 +367,8 @@ std::string BenchRun::summary() const {
                                      with_commas(options_.rate))
                        : fmt::format("  the rate of {} a second was not held: {} due and not begun\n",
                                      with_commas(options_.rate), plural(with_commas(late_), "operation"));
-  text += known ? fmt::format("  processors of {} of {}: {:.1f} µs an operation", used_->nodes,
-                              plural(load_->size(), "server"), cpu_us)
+  text += known ? fmt::format("  processors of {} of {}: {:.1f} µs an operation", cpu_nodes_,
+                              plural(servers_.size(), "server"), cpu_us)
                 : std::string("  processors of the servers: not known, because their HTTP is not reached");
   return text;
 }

@@ -9,8 +9,8 @@
 #include "engine/base/metrics.h"
 #include "engine/runtime/one_shot.h"
 #include "front/command/progress_bar.h"
+#include "front/config/node_config.h"
 #include "services/tables/cli/cql_access.h"
-#include "services/tables/cli/server_load.h"
 #include "services/tables/cli/table_info.h"
 #include "services/tables/protocol/response.h"
 
@@ -109,7 +109,7 @@ class BenchRun {
   const BenchOptions& options_;
   const BenchKind kind_;  // read, if mixed
   std::unique_ptr<CqlCluster> cluster_;
-  std::unique_ptr<ServerLoad> load_;
+  std::vector<NodeConfig> servers_;  // that can be asked for the time of their processors
   size_t nodes_ = 0, machines_ = 0;
   std::vector<Connection> connections_;
   ClientRing ring_;
@@ -125,7 +125,8 @@ class BenchRun {
   std::array<BenchFigures, bench_kinds> figures_;
   uint64_t rows_read_ = 0, under_way_ = 0;
   std::map<std::string, uint64_t> errors_;
-  std::optional<ServerLoad::Used> used_;
+  double cpu_s_ = 0;      // that the servers have worked
+  size_t cpu_nodes_ = 0;  // those that were asked before and after, and have not begun anew
   ProgressBar bar_;
   OneShot<void> over_;  // every worker ended, or the last answers are late
   OneShot<void>::Sender end_measuring_;
