@@ -3,6 +3,7 @@
 #include <boost/json.hpp>
 
 #include "engine/base/assert.h"
+#include "front/http/json_members.h"
 
 namespace asterism {
 namespace {
@@ -44,14 +45,12 @@ InputForm::Beside InputForm::beside(const InputForm& earlier) const {
 }
 
 std::string ImportRecord::to_text() const {
-  boost::json::array names;
-  for (const std::string& column : columns) names.emplace_back(column);
   boost::json::object written;
   if (form)
     for (const auto& [name, member] : form_members) written[name] = (*form).*member;
   return boost::json::serialize(boost::json::object{{"version", 1},
                                                     {"settings", settings},
-                                                    {"columns", std::move(names)},
+                                                    {"columns", boost::json::value_from(columns)},
                                                     {"form", std::move(written)},
                                                     {"timestamp_us", timestamp_us},
                                                     {"offset", position.offset},
@@ -65,10 +64,8 @@ std::string ImportRecord::to_text() const {
 }
 
 Result<ImportRecord> ImportRecord::parse(BytesView text) {
-  boost::json::error_code bad;
-  const boost::json::value value = boost::json::parse({text.data(), text.size()}, bad);
-  const boost::json::object* object = value.if_object();
-  if (bad || !object) return fail(ErrorCode::corrupt, "it is no JSON object");
+  const std::optional<boost::json::object> object = parse_json_object(text);
+  if (!object) return fail(ErrorCode::corrupt, "it is no JSON object");
   ImportRecord record;
   bool ok = true;
   const uint64_t version = number_in(*object, "version", ok);

@@ -2,10 +2,11 @@
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <boost/json.hpp>
-#include <charconv>
 #include <cmath>
 #include <map>
 
+#include "engine/base/contains.h"
+#include "engine/base/parse_as.h"
 #include "front/command/ask_nodes.h"
 #include "front/command/busiest.h"
 #include "front/command/machine_answers.h"
@@ -58,20 +59,7 @@ struct Shards {
 };
 
 uint64_t unsigned_member(const boost::json::object& object, std::string_view name) {
-  const boost::json::value* value = object.if_contains({name.data(), name.size()});
-  uint64_t number = 0;
-  if (value && value->is_number()) {
-    boost::json::error_code error;
-    number = value->to_number<uint64_t>(error);
-  }
-  return number;
-}
-
-int64_t token_member(const boost::json::object& object, std::string_view name) {
-  const std::string text = text_member(object, name);
-  int64_t token = 0;
-  std::from_chars(text.data(), text.data() + text.size(), token);
-  return token;
+  return static_cast<uint64_t>(integer_member(object, name));
 }
 
 std::vector<std::string> names_member(const Shards& shards, const boost::json::object& object, std::string_view name) {
@@ -91,14 +79,13 @@ ShardRow row_of(const Shards& shards, const boost::json::object& object) {
   row.keyspace = text_member(object, "keyspace");
   row.epoch = text_member(object, "epoch");
   row.mode = text_member(object, "mode");
-  row.after = token_member(object, "after");
-  row.to = token_member(object, "to");
+  row.after = parse_as<int64_t>(text_member(object, "after")).value_or(0);
+  row.to = parse_as<int64_t>(text_member(object, "to")).value_or(0);
   row.replicas = names_member(shards, object, "replicas");
-  if (const boost::json::value* move = object.if_contains("move"); move && move->is_object()) {
-    row.target = names_member(shards, move->get_object(), "target");
-    row.caught_up = names_member(shards, move->get_object(), "caught_up");
-    row.settling = flag_member(move->get_object(), "settling");
-  }
+  const boost::json::object& move = object_member(object, "move");
+  row.target = names_member(shards, move, "target");
+  row.caught_up = names_member(shards, move, "caught_up");
+  row.settling = flag_member(move, "settling");
   return row;
 }
 
@@ -157,10 +144,6 @@ Status check_keyspace(const NodeAnswer& node, const std::string& keyspace) {
               names.empty() ? "there is none yet" : "there are" + names);
 }
 
-bool contains(const std::vector<std::string>& names, const std::string& name) {
-  return std::ranges::find(names, name) != names.end();
-}
-
 void count(const ShardRow& shard, double share, NodeRow& node) {
   const bool has = contains(shard.replicas, node.name);
   if (has) {
@@ -210,12 +193,6 @@ std::vector<NodeRow> count_machines(const std::vector<NodeAnswer>& answers, Shar
   return count_nodes(by_machine(answers), shards);
 }
 
-boost::json::array json_names(const std::vector<std::string>& names) {
-  boost::json::array out;
-  for (const std::string& name : names) out.emplace_back(name);
-  return out;
-}
-
 boost::json::array json_summaries(const std::vector<NodeRow>& nodes) {
   boost::json::array summaries;
   for (const NodeRow& node : nodes)
@@ -241,12 +218,12 @@ void print_json(const Shards& shards, const std::vector<NodeRow>& nodes, const s
                             {"keyspace", shard.keyspace},
                             {"after", std::to_string(shard.after)},
                             {"to", std::to_string(shard.to)},
-                            {"replicas", json_names(shard.replicas)},
+                            {"replicas", boost::json::value_from(shard.replicas)},
                             {"epoch", shard.epoch},
                             {"mode", shard.mode}};
     if (!shard.target.empty())
-      row["move"] = {{"target", json_names(shard.target)},
-                     {"caught_up", json_names(shard.caught_up)},
+      row["move"] = {{"target", boost::json::value_from(shard.target)},
+                     {"caught_up", boost::json::value_from(shard.caught_up)},
                      {"settling", shard.settling}};
     rows.push_back(std::move(row));
   }

@@ -175,13 +175,12 @@ Task<Result<boost::json::object>> Snapshots::list_own() {
       found.push_back({{"name", name}, {"error", manifest.error().message}});
       continue;
     }
-    boost::json::array nodes;
-    for (const std::string& node : manifest->nodes) nodes.emplace_back(node);
+
     found.push_back({{"name", name},
                      {"id", manifest->id},
                      {"taken_us", manifest->taken_us},
                      {"bytes", static_cast<int64_t>(manifest->bytes())},
-                     {"nodes", std::move(nodes)}});
+                     {"nodes", boost::json::value_from(manifest->nodes)}});
   }
   co_return boost::json::object{{"snapshots", std::move(found)}};
 }

@@ -5,6 +5,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/hash.h"
+#include "front/http/json_members.h"
 #include "front/service/services.h"
 
 namespace asterism {
@@ -95,8 +96,7 @@ uint64_t SnapshotManifest::bytes() const {
 }
 
 std::string SnapshotManifest::to_text() const {
-  boost::json::array members, store;
-  for (const std::string& each : nodes) members.emplace_back(each);
+  boost::json::array store;
   for (const auto& file : files)
     store.push_back({{"name", file.name}, {"bytes", static_cast<int64_t>(file.bytes)}, {"crc32c", file.crc32c}});
   const std::string line =
@@ -107,7 +107,7 @@ std::string SnapshotManifest::to_text() const {
                                                  {"node", node},
                                                  {"taken_us", taken_us},
                                                  {"applied", static_cast<int64_t>(applied)},
-                                                 {"nodes", std::move(members)},
+                                                 {"nodes", boost::json::value_from(nodes)},
                                                  {"schema_bytes", static_cast<int64_t>(schema_bytes)},
                                                  {"schema_xxh3", schema_xxh3},
                                                  {"store", std::move(store)},
@@ -120,10 +120,8 @@ Result<SnapshotManifest> SnapshotManifest::parse(BytesView text) {
   const BytesView line = text.substr(0, end);
   if (end == BytesView::npos || text.substr(end + 1) != fmt::format("{}{}\n", checksum_word, snapshot_checksum(line)))
     return fail(ErrorCode::corrupt, "its bytes do not match its checksum");
-  boost::json::error_code bad;
-  const boost::json::value value = boost::json::parse({line.data(), line.size()}, bad);
-  const boost::json::object* object = value.if_object();
-  if (bad || object == nullptr) return fail(ErrorCode::corrupt, "it is no JSON object");
+  const std::optional<boost::json::object> object = parse_json_object(line);
+  if (!object) return fail(ErrorCode::corrupt, "it is no JSON object");
   Members in(*object);
   if (const uint64_t written = in.number("format"); in.ok() && written != format)
     return fail(ErrorCode::unsupported, "it has format {}, and this asterism reads format {}", written, format);

@@ -25,12 +25,6 @@ struct Flag {
   bool& set;
 };
 
-boost::json::array texts(const std::vector<std::string>& of) {
-  boost::json::array out;
-  for (const std::string& each : of) out.emplace_back(each);
-  return out;
-}
-
 }  // namespace
 
 /// What one node answered; an error before it does.
@@ -177,7 +171,7 @@ Task<Result<boost::json::object>> Snapshots::create(std::string name) {
                                        {"id", id},
                                        {"taken_us", taken_us},
                                        {"applied", static_cast<int64_t>(metadata_.applied_index())},
-                                       {"nodes", texts(names)}},
+                                       {"nodes", boost::json::value_from(names)}},
                                       ports_.executor.now() + take_limit);
   if (auto error = first_error(taken, cluster_)) co_return fail((co_await undo(nodes, name, id, *error)).error());
   for (const auto& [shard, epoch] : epochs) {
@@ -231,11 +225,7 @@ Task<Result<boost::json::object>> Snapshots::list() {
       of.taken_us = integer_member(each, "taken_us");
       of.bytes += integer_member(each, "bytes");
       of.nodes.push_back(cluster_.name_of(asked.node));
-      if (const boost::json::value* nodes = each.if_contains("nodes"); nodes != nullptr && nodes->is_array()) {
-        of.wanted.clear();
-        for (const boost::json::value& node : nodes->get_array())
-          if (node.is_string()) of.wanted.emplace_back(node.get_string());
-      }
+      of.wanted = strings_member(each, "nodes");
     }
   }
   boost::json::array all;
@@ -247,14 +237,15 @@ Task<Result<boost::json::object>> Snapshots::list() {
                    {"id", of.id},
                    {"taken_us", of.taken_us},
                    {"bytes", of.bytes},
-                   {"nodes", texts(of.nodes)},
-                   {"missing", texts(missing)},
+                   {"nodes", boost::json::value_from(of.nodes)},
+                   {"missing", boost::json::value_from(missing)},
                    {"error", of.error}});
   }
   boost::json::object machine_names;
   for (const auto& [id, node] : cluster_.nodes()) machine_names[node.name] = cluster_.machine_name(id);
-  co_return boost::json::object{
-      {"snapshots", std::move(all)}, {"down", texts(down)}, {"machine_names", std::move(machine_names)}};
+  co_return boost::json::object{{"snapshots", std::move(all)},
+                                {"down", boost::json::value_from(down)},
+                                {"machine_names", std::move(machine_names)}};
 }
 
 Task<Status> Snapshots::remove(std::string name) {
