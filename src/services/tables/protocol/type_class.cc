@@ -48,22 +48,6 @@ constexpr TypeClass type_classes[] = {
     {TypeKind::vector, "VectorType"},
 };
 
-/// Without FrozenType, which gocql does not know. The parts of a vector are frozen in any case.
-std::string class_text(const DataType& type) {
-  const TypeClass* found = std::ranges::find(type_classes, type.kind(), &TypeClass::kind);
-  ASSERT(found != std::end(type_classes));
-  std::string name = fmt::format("{}{}", class_package, found->name);
-  if (type.arguments().empty()) return name;
-  if (type.is_vector()) return fmt::format("{}({} , {})", name, class_text(type.element()), type.dimension());
-  std::vector<std::string> parameters;
-  if (type.is_user_type()) parameters = {type.names().keyspace, to_hex(type.names().name)};
-  for (size_t i = 0; i < type.arguments().size(); ++i) {
-    const std::string label = type.is_user_type() ? to_hex(type.names().fields[i]) + ":" : "";
-    parameters.push_back(label + class_text(type.arguments()[i]));
-  }
-  return fmt::format("{}({})", name, fmt::join(parameters, ","));
-}
-
 class ClassParser {
  public:
   explicit ClassParser(std::string_view text) : rest_(text) {}
@@ -156,7 +140,21 @@ class ClassParser {
 
 }  // namespace
 
-std::string class_of_type(const DataType& type) { return class_text(type); }
+/// Without FrozenType, which gocql does not know. The parts of a vector are frozen in any case.
+std::string class_of_type(const DataType& type) {
+  const TypeClass* found = std::ranges::find(type_classes, type.kind(), &TypeClass::kind);
+  ASSERT(found != std::end(type_classes));
+  std::string name = fmt::format("{}{}", class_package, found->name);
+  if (type.arguments().empty()) return name;
+  if (type.is_vector()) return fmt::format("{}({} , {})", name, class_of_type(type.element()), type.dimension());
+  std::vector<std::string> parameters;
+  if (type.is_user_type()) parameters = {type.names().keyspace, to_hex(type.names().name)};
+  for (size_t i = 0; i < type.arguments().size(); ++i) {
+    const std::string label = type.is_user_type() ? to_hex(type.names().fields[i]) + ":" : "";
+    parameters.push_back(label + class_of_type(type.arguments()[i]));
+  }
+  return fmt::format("{}({})", name, fmt::join(parameters, ","));
+}
 
 Result<DataType> type_of_class(std::string_view text) { return ClassParser(text).whole(); }
 

@@ -12,19 +12,11 @@ using tables::TypeKind;
 
 namespace {
 
-/// Types that v3 lacks.
-struct LaterType {
-  TypeId id;
-  Version since;
-  std::string_view class_name;
-};
-constexpr LaterType later_types[] = {
-    {TypeId::date, Version::v4, "org.apache.cassandra.db.marshal.SimpleDateType"},
-    {TypeId::time, Version::v4, "org.apache.cassandra.db.marshal.TimeType"},
-    {TypeId::smallint, Version::v4, "org.apache.cassandra.db.marshal.ShortType"},
-    {TypeId::tinyint, Version::v4, "org.apache.cassandra.db.marshal.ByteType"},
-    {TypeId::duration, Version::v5, "org.apache.cassandra.db.marshal.DurationType"},
-};
+/// The first version that has this id.
+Version first_version_of(TypeId id) {
+  if (id == TypeId::duration) return Version::v5;
+  return id >= TypeId::date && id <= TypeId::tinyint ? Version::v4 : min_version;
+}
 
 /// How many parameters an id takes: a number, or -1 for any.
 int parameter_count(TypeId id) {
@@ -55,10 +47,9 @@ Status encode(const WireType& type, Version version, NotationWriter& out, int de
   if (!well_formed(type))
     return fail(ErrorCode::invalid_argument, "type {:#x} with {} parameters", static_cast<int>(type.id),
                 type.parameters.size());
-  const LaterType* later = std::ranges::find(later_types, type.id, &LaterType::id);
-  if (later != std::end(later_types) && version < later->since) {
+  if (version < first_version_of(type.id)) {
     out.short_enum(TypeId::custom);
-    out.string(later->class_name);
+    out.string(class_of_type(*data_type_of(type)));
     return {};
   }
   out.short_enum(type.id);
@@ -150,8 +141,7 @@ WireType wire_type_of(const DataType& type) {
 Result<DataType> data_type_of(const WireType& type) { return convert(type, 1); }
 
 Version first_version(const WireType& type) {
-  const LaterType* later = std::ranges::find(later_types, type.id, &LaterType::id);
-  Version first = later != std::end(later_types) ? later->since : min_version;
+  Version first = first_version_of(type.id);
   for (const WireType& parameter : type.parameters) first = std::max(first, first_version(parameter));
   return first;
 }

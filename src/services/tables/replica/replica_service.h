@@ -17,7 +17,6 @@ inline constexpr RpcMethod write = 100;  // of a client
 inline constexpr RpcMethod read = 101;
 inline constexpr RpcMethod range_hashes = 102;
 inline constexpr RpcMethod range_rows = 103;
-inline constexpr RpcMethod hint = 104;
 inline constexpr RpcMethod keep_batch = 105;
 inline constexpr RpcMethod forget_batch = 106;
 inline constexpr RpcMethod shard_sizes = 107;

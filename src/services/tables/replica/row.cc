@@ -45,14 +45,9 @@ class PieceWriter {
 
 }  // namespace
 
-static void put_signed(PieceWriter& out, int64_t value) {
-  out.varint((static_cast<uint64_t>(value) << 1) ^ static_cast<uint64_t>(value >> 63));
-}
+static void put_signed(PieceWriter& out, int64_t value) { out.varint(to_zigzag(value)); }
 
-static int64_t get_signed(ByteReader& in) {
-  const uint64_t raw = in.varint();
-  return static_cast<int64_t>(raw >> 1) ^ -static_cast<int64_t>(raw & 1);
-}
+static int64_t get_signed(ByteReader& in) { return from_zigzag(in.varint()); }
 
 static void put_deletion(PieceWriter& out, const DeletionTime& deletion) {
   put_signed(out, deletion.timestamp_us);
