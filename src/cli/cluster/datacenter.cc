@@ -24,15 +24,8 @@ struct DatacenterOptions {
   bool json = false, yes = false, lose_data = false, only = false, none = false;
 };
 
-Result<boost::json::object> ask_datacenters(const std::string& data) {
-  TRY(boost::json::object status, status_of_cluster(data));
-  if (!status.contains("datacenters"))
-    return fail(ErrorCode::unsupported, "this is possible when all nodes run this version");
-  return status;
-}
-
 Status print_datacenters(const DatacenterOptions& options) {
-  TRY(const boost::json::object status, ask_datacenters(options.data));
+  TRY(const boost::json::object status, status_of_cluster(options.data));
   if (options.json) {
     print_line(boost::json::serialize(object_member(status, "datacenters")));
     return {};
@@ -45,13 +38,13 @@ Status print_datacenters(const DatacenterOptions& options) {
 
 /// The cluster goes on by itself if the command is interrupted. While a side is out, nothing can be waited for.
 Status change_and_wait(const DatacenterOptions& options, const char* action, const boost::json::object& body) {
-  TRY(std::ignore, ask_datacenters(options.data));
+  TRY(std::ignore, status_of_cluster(options.data));
   TRY_STATUS(post_to_cluster(options.data, fmt::format("/datacenters/{}", action), body));
   {
     ProgressBar bar(!options.json);
     int64_t most = 1;
     const auto outcome = look_until(replicas_move_limit, [&]() -> std::optional<Status> {
-      const auto status = ask_datacenters(options.data);
+      const auto status = status_of_cluster(options.data);
       if (!status) return fail(status.error());
       const boost::json::object state = object_member(*status, "datacenters");
       const int64_t moving = integer_member(state, "moving");
