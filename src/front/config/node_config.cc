@@ -190,7 +190,7 @@ std::string format_place(const NodePlace& place) {
 
 /// "host" or "host:port", where a name may be the host. An IPv6 address with a port is in brackets.
 Result<Address> read_advertised(std::string_view setting, std::string_view text) {
-  const Address address = Address::parse(text, 0).value_or(Address());
+  Address address = Address::parse(text, 0).value_or(Address());
   const auto allowed = [](unsigned char c) { return std::isalnum(c) || c == '.' || c == '-' || c == '_' || c == ':'; };
   if (!address.host.empty() && address.host.size() <= 255 && std::ranges::all_of(address.host, allowed)) return address;
   return fail(ErrorCode::invalid_argument, "node.toml: {} '{}' must be an address or a name, with or without a port",
