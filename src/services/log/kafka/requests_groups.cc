@@ -251,6 +251,80 @@ Task<void> describe_share_offsets(log::ShareStore& store, Coordinator& coordinat
   co_await in_parallel(lags.size(), log::shares_at_once, [&](size_t i) { return lags[i](); });
 }
 
+/// Answers a request that describes groups. `show` copies a description into the response's entry, and returns false
+/// if the request is not for that kind of group.
+template <class Response, class Request>
+Task<Response> describe_groups(log::PartitionedLog& log, const Client& client, Request request,
+                               bool (*show)(log::GroupDescription, typename Response::Group&)) {
+  Response response;
+  co_await drop_repeats(request.groups, std::identity());
+  response.groups.reserve(request.groups.size());
+  Slicer slicer;
+  for (const std::string& id : request.groups) {
+    co_await slicer.after_item();
+    auto& group = response.groups.emplace_back();
+    group.id = id;
+    const auto coordinator = coordinator_for(log, client, Permission::describe, id);
+    if (!coordinator) {
+      group.error = coordinator.error();
+      continue;
+    }
+    log::GroupDescription found = co_await (*coordinator)->describe(id, visibility_for(client));
+    group.error = code_of(found.error);
+    if (show(std::move(found), group) && request.include_authorized_operations)
+      group.authorized_operations = operations_on_group(client, id);
+  }
+  co_return response;
+}
+
+bool show_as_classic_group(log::GroupDescription found, DescribeGroupsResponse::Group& group) {
+  if (found.is_share) {
+    group.state = "Dead";  // as in Kafka
+    group.protocol_type = log::share_group_type;
+    return false;
+  }
+  // Clients of this request know only the states of classic groups.
+  group.state = found.state == log::reconciling_state ? "CompletingRebalance" : found.state;
+  group.protocol_type = std::move(found.protocol_type);
+  group.protocol = std::move(found.protocol);
+  for (auto& each : found.members)
+    group.members.push_back({each.member_id, each.group_instance_id, each.client_id, each.client_host,
+                             std::move(each.metadata), std::move(each.assignment)});
+  return true;
+}
+
+bool show_as_consumer_group(log::GroupDescription found, ConsumerGroupDescribeResponse::Group& group) {
+  if (found.error != LogError::none) return false;
+  if (!found.epoch || found.is_share) {
+    group.error = Error::group_id_not_found;  // clients then ask DescribeGroups
+    group.error_message = "The group does not exist, or is a classic group or a share group.";
+    return false;
+  }
+  group.state = found.state;
+  group.group_epoch = group.assignment_epoch = *found.epoch;
+  group.assignor_name = found.protocol;
+  for (const auto& member : found.members) group.members.push_back(described_member(member));
+  return true;
+}
+
+bool show_as_share_group(log::GroupDescription found, ShareGroupDescribeResponse::Group& group) {
+  if (found.error != LogError::none) return false;
+  if (!found.is_share) {
+    group.error = Error::group_id_not_found;
+    group.error_message = "The group does not exist, or is a consumer group.";
+    return false;
+  }
+  group.state = found.state;
+  group.group_epoch = group.assignment_epoch = *found.epoch;
+  group.assignor_name = found.protocol;
+  for (const auto& each : found.members) {
+    group.members.push_back({each.member_id, each.rack, each.epoch, each.client_id, each.client_host, each.topics});
+    for (const auto& topic : each.assigned)
+      group.members.back().assignment.topics.push_back({topic.id, topic.name, topic.indexes});
+  }
+  return true;
+}
+
 }  // namespace
 
 // Members.
@@ -383,68 +457,11 @@ Task<OffsetDeleteResponse> Broker::serve(Client& client, OffsetDeleteRequest req
 // For people.
 
 Task<DescribeGroupsResponse> Broker::serve(Client& client, DescribeGroupsRequest request, int16_t) {
-  DescribeGroupsResponse response;
-  co_await drop_repeats(request.groups, std::identity());
-  response.groups.reserve(request.groups.size());
-  Slicer slicer;
-  for (const std::string& id : request.groups) {
-    co_await slicer.after_item();
-    DescribeGroupsResponse::Group& group = response.groups.emplace_back();
-    group.id = id;
-    const auto coordinator = coordinator_for(log_, client, Permission::describe, id);
-    if (!coordinator) {
-      group.error = coordinator.error();
-      continue;
-    }
-    log::GroupDescription found = co_await (*coordinator)->describe(id, visibility_for(client));
-    group.error = code_of(found.error);
-    if (found.is_share) {
-      group.state = "Dead";  // as in Kafka
-      group.protocol_type = log::share_group_type;
-      continue;
-    }
-    // Clients of this request know only the states of classic groups.
-    group.state = found.state == log::reconciling_state ? "CompletingRebalance" : found.state;
-    group.protocol_type = std::move(found.protocol_type);
-    group.protocol = std::move(found.protocol);
-    for (auto& each : found.members)
-      group.members.push_back({each.member_id, each.group_instance_id, each.client_id, each.client_host,
-                               std::move(each.metadata), std::move(each.assignment)});
-    if (request.include_authorized_operations) group.authorized_operations = operations_on_group(client, id);
-  }
-  co_return response;
+  return describe_groups<DescribeGroupsResponse>(log_, client, std::move(request), show_as_classic_group);
 }
 
 Task<ConsumerGroupDescribeResponse> Broker::serve(Client& client, ConsumerGroupDescribeRequest request, int16_t) {
-  ConsumerGroupDescribeResponse response;
-  co_await drop_repeats(request.groups, std::identity());
-  response.groups.reserve(request.groups.size());
-  Slicer slicer;
-  for (const std::string& id : request.groups) {
-    co_await slicer.after_item();
-    ConsumerGroupDescribeResponse::Group& group = response.groups.emplace_back();
-    group.id = id;
-    const auto coordinator = coordinator_for(log_, client, Permission::describe, id);
-    if (!coordinator) {
-      group.error = coordinator.error();
-      continue;
-    }
-    const log::GroupDescription found = co_await (*coordinator)->describe(id, visibility_for(client));
-    group.error = code_of(found.error);
-    if (found.error != LogError::none) continue;
-    if (!found.epoch || found.is_share) {
-      group.error = Error::group_id_not_found;  // clients then ask DescribeGroups
-      group.error_message = "The group does not exist, or is a classic group or a share group.";
-      continue;
-    }
-    group.state = found.state;
-    group.group_epoch = *found.epoch;
-    group.assignment_epoch = *found.epoch;
-    group.assignor_name = found.protocol;
-    for (const auto& member : found.members) group.members.push_back(described_member(member));
-    if (request.include_authorized_operations) group.authorized_operations = operations_on_group(client, id);
-  }
-  co_return response;
+  return describe_groups<ConsumerGroupDescribeResponse>(log_, client, std::move(request), show_as_consumer_group);
 }
 
 /// Clients ask every node: each names the groups that it coordinates.
@@ -498,38 +515,7 @@ Task<ShareGroupHeartbeatResponse> Broker::serve(Client& client, ShareGroupHeartb
 }
 
 Task<ShareGroupDescribeResponse> Broker::serve(Client& client, ShareGroupDescribeRequest request, int16_t) {
-  ShareGroupDescribeResponse response;
-  co_await drop_repeats(request.groups, std::identity());
-  response.groups.reserve(request.groups.size());
-  Slicer slicer;
-  for (const std::string& id : request.groups) {
-    co_await slicer.after_item();
-    ShareGroupDescribeResponse::Group& group = response.groups.emplace_back();
-    group.id = id;
-    const auto coordinator = coordinator_for(log_, client, Permission::describe, id);
-    if (!coordinator) {
-      group.error = coordinator.error();
-      continue;
-    }
-    const log::GroupDescription found = co_await (*coordinator)->describe(id, visibility_for(client));
-    group.error = code_of(found.error);
-    if (found.error != LogError::none) continue;
-    if (!found.is_share) {
-      group.error = Error::group_id_not_found;
-      group.error_message = "The group does not exist, or is a consumer group.";
-      continue;
-    }
-    group.state = found.state;
-    group.group_epoch = group.assignment_epoch = *found.epoch;
-    group.assignor_name = found.protocol;
-    for (const auto& each : found.members) {
-      group.members.push_back({each.member_id, each.rack, each.epoch, each.client_id, each.client_host, each.topics});
-      for (const auto& topic : each.assigned)
-        group.members.back().assignment.topics.push_back({topic.id, topic.name, topic.indexes});
-    }
-    if (request.include_authorized_operations) group.authorized_operations = operations_on_group(client, id);
-  }
-  co_return response;
+  return describe_groups<ShareGroupDescribeResponse>(log_, client, std::move(request), show_as_share_group);
 }
 
 Task<DescribeShareGroupOffsetsResponse> Broker::serve(Client& client, DescribeShareGroupOffsetsRequest request,
