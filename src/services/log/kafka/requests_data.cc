@@ -39,12 +39,38 @@ Task<log::Answer<void>> fetch_stable(Partition& partition, uint64_t offset, uint
   co_return log::Answer<void>();
 }
 
+/// Answers a request about partitions that this node leads. `serve` fills in the result for one of them, and yields its
+/// error.
+template <class Response, class Request, class Serve>
+Task<Response> serve_led_partitions(log::PartitionedLog& log, const Client& client, Permission permission,
+                                    Request request, Serve serve) {
+  Response response;
+  Slicer slicer;
+  response.topics.reserve(request.topics.size());
+  for (const auto& asked : request.topics) {
+    co_await slicer.after_item();
+    auto& answered = response.topics.emplace_back();
+    answered.partitions.reserve(asked.partitions.size());
+    answered.name = asked.name;
+    for (const auto& each : asked.partitions) {
+      co_await slicer.after_item();
+      auto& result = answered.partitions.emplace_back();
+      result.index = each.index;
+      int32_t epoch = no_epoch;
+      if constexpr (requires { each.current_leader_epoch; }) epoch = each.current_leader_epoch;
+      std::shared_ptr<Partition> partition;
+      result.error = find_led(log, client, permission, log.topics().find(asked.name), each.index, epoch, partition);
+      if (result.error == Error::none) result.error = co_await serve(*partition, each, result);
+    }
+  }
+  co_return response;
+}
+
 /// The answer to ListOffsets for a time, or for one of the numbers below 0 that name a place.
-Task<std::expected<Partition::Found, Error>> offset_of(Partition& partition, int64_t timestamp, bool committed,
-                                                       Instant deadline) {
-  if (timestamp < latest_tiered_timestamp) co_return std::unexpected(Error::unsupported_version);
-  if (const auto ready = co_await partition.become_ready(deadline); !ready)
-    co_return std::unexpected(code_of(ready.error()));
+Task<Error> list_offset(Partition& partition, int64_t timestamp, bool committed, Instant deadline,
+                        ListOffsetsResponse::Partition& result) {
+  if (timestamp < latest_tiered_timestamp) co_return Error::unsupported_version;
+  if (const auto ready = co_await partition.become_ready(deadline); !ready) co_return code_of(ready.error());
   const auto end = [&] { return committed ? partition.stable_end() : partition.end(); };
   log::Answer<Partition::Found> found;
   if (timestamp >= 0) {
@@ -55,9 +81,13 @@ Task<std::expected<Partition::Found, Error>> offset_of(Partition& partition, int
     const uint64_t offset = timestamp == latest_timestamp ? end() : partition.start();
     found = Partition::Found{static_cast<int64_t>(offset), -1, partition.epoch_of(offset)};
   }
-  if (!found) co_return std::unexpected(code_of(found.error()));
+  if (!found) co_return code_of(found.error());
   const bool is_hidden = (timestamp >= 0 || timestamp == max_timestamp) && found->offset >= static_cast<int64_t>(end());
-  co_return is_hidden ? Partition::Found() : *found;
+  if (is_hidden) found = Partition::Found();
+  result.offset = found->offset;
+  result.timestamp = found->timestamp;
+  result.leader_epoch = found->leader_epoch;
+  co_return Error::none;
 }
 
 }  // namespace
@@ -145,95 +175,37 @@ Task<FetchResponse> Broker::serve(Client& client, FetchRequest request, int16_t)
 }
 
 Task<ListOffsetsResponse> Broker::serve(Client& client, ListOffsetsRequest request, int16_t) {
-  ListOffsetsResponse response;
-  Slicer slicer;
   const Instant deadline = context().executor.now() + catch_up_limit;
-  response.topics.reserve(request.topics.size());
-  for (const auto& asked : request.topics) {
-    co_await slicer.after_item();
-    auto& answered = response.topics.emplace_back();
-    answered.partitions.reserve(asked.partitions.size());
-    answered.name = asked.name;
-    for (const auto& each : asked.partitions) {
-      co_await slicer.after_item();
-      auto& result = answered.partitions.emplace_back();
-      result.index = each.index;
-      std::shared_ptr<Partition> partition;
-      result.error = find_led(log_, client, Permission::read, log_.topics().find(asked.name), each.index,
-                              each.current_leader_epoch, partition);
-      if (result.error != Error::none) continue;
-      const auto found =
-          co_await offset_of(*partition, each.timestamp, request.isolation_level == read_committed, deadline);
-      if (!found) {
-        result.error = found.error();
-        continue;
-      }
-      result.offset = found->offset;
-      result.timestamp = found->timestamp;
-      result.leader_epoch = found->leader_epoch;
-    }
-  }
-  co_return response;
+  const bool committed = request.isolation_level == read_committed;
+  const auto list = [deadline, committed](Partition& partition, const auto& asked, auto& result) {
+    return list_offset(partition, asked.timestamp, committed, deadline, result);
+  };
+  return serve_led_partitions<ListOffsetsResponse>(log_, client, Permission::read, std::move(request), list);
 }
 
 Task<OffsetForLeaderEpochResponse> Broker::serve(Client& client, OffsetForLeaderEpochRequest request, int16_t) {
-  OffsetForLeaderEpochResponse response;
-  Slicer slicer;
   const Instant deadline = context().executor.now() + catch_up_limit;
-  response.topics.reserve(request.topics.size());
-  for (const auto& asked : request.topics) {
-    co_await slicer.after_item();
-    auto& answered = response.topics.emplace_back();
-    answered.partitions.reserve(asked.partitions.size());
-    answered.name = asked.name;
-    for (const auto& each : asked.partitions) {
-      co_await slicer.after_item();
-      auto& result = answered.partitions.emplace_back();
-      result.index = each.index;
-      std::shared_ptr<Partition> partition;
-      result.error = find_led(log_, client, Permission::read, log_.topics().find(asked.name), each.index,
-                              each.current_leader_epoch, partition);
-      if (result.error != Error::none) continue;
-      // A new leader that has not applied everything would name too early an end, and consumers would go back.
-      if (const auto ready = co_await partition->become_ready(deadline); !ready) {
-        result.error = code_of(ready.error());
-        continue;
-      }
-      const Partition::Found found = partition->end_of_epoch(each.leader_epoch);
-      result.leader_epoch = found.leader_epoch;
-      result.end_offset = found.offset;
-    }
-  }
-  co_return response;
+  const auto find_end = [deadline](Partition& partition, const auto& asked, auto& result) -> Task<Error> {
+    // A new leader that has not applied everything would name too early an end, and consumers would go back.
+    if (const auto ready = co_await partition.become_ready(deadline); !ready) co_return code_of(ready.error());
+    const Partition::Found found = partition.end_of_epoch(asked.leader_epoch);
+    result.leader_epoch = found.leader_epoch;
+    result.end_offset = found.offset;
+    co_return Error::none;
+  };
+  return serve_led_partitions<OffsetForLeaderEpochResponse>(log_, client, Permission::read, std::move(request),
+                                                            find_end);
 }
 
 Task<DeleteRecordsResponse> Broker::serve(Client& client, DeleteRecordsRequest request, int16_t) {
-  DeleteRecordsResponse response;
-  Slicer slicer;
   const Instant deadline = deadline_in(context().executor, request.timeout_ms);
-  response.topics.reserve(request.topics.size());
-  for (const auto& asked : request.topics) {
-    co_await slicer.after_item();
-    auto& answered = response.topics.emplace_back();
-    answered.partitions.reserve(asked.partitions.size());
-    answered.name = asked.name;
-    for (const auto& each : asked.partitions) {
-      co_await slicer.after_item();
-      auto& result = answered.partitions.emplace_back();
-      result.index = each.index;
-      std::shared_ptr<Partition> partition;
-      result.error =
-          find_led(log_, client, Permission::drop, log_.topics().find(asked.name), each.index, no_epoch, partition);
-      if (result.error != Error::none) continue;
-      auto cut =
-          co_await partition->cut(each.offset == -1 ? partition->end() : static_cast<uint64_t>(each.offset), deadline);
-      if (cut)
-        result.low_watermark = static_cast<int64_t>(partition->start());
-      else
-        result.error = code_of(cut.error());
-    }
-  }
-  co_return response;
+  const auto cut = [deadline](Partition& partition, const auto& asked, auto& result) -> Task<Error> {
+    const uint64_t offset = asked.offset == -1 ? partition.end() : static_cast<uint64_t>(asked.offset);
+    if (const auto done = co_await partition.cut(offset, deadline); !done) co_return code_of(done.error());
+    result.low_watermark = static_cast<int64_t>(partition.start());
+    co_return Error::none;
+  };
+  return serve_led_partitions<DeleteRecordsResponse>(log_, client, Permission::drop, std::move(request), cut);
 }
 
 /// The replicas on this node.
