@@ -94,20 +94,15 @@ std::optional<Generation> AssignedGroup::to_classic() const {
 // Requests.
 
 JoinAnswer AssignedGroup::join(Instant now, const ConsumerGroup::Joining& by, JoinRequest request) {
-  JoinAnswer answer;
-  answer.member_id = request.member_id;
-  const auto refused_with = [&](LogError error) {
-    answer.error = error;
-    return answer;
+  const auto refused_with = [id = request.member_id](LogError error) {
+    return JoinAnswer{.error = error, .member_id = id};
   };
   if (const LogError error = ConsumerGroup::check_form(by, request); error != LogError::none)
     return refused_with(error);
   const auto subscription = decode_payload<ConsumerSubscription>(request.protocols.front().metadata);
   if (request.protocol_type != consumer_protocol || !subscription) return refused_with(LogError::protocol_mismatch);
-  if (request.member_id.empty() && !request.group_instance_id && by.version >= ConsumerGroup::asks_for_id_version) {
-    answer.member_id = by.new_id;
-    return refused_with(LogError::member_id_required);
-  }
+  if (request.member_id.empty() && !request.group_instance_id && by.version >= ConsumerGroup::asks_for_id_version)
+    return {.error = LogError::member_id_required, .member_id = by.new_id};
   const Answer<Member*> enrolled = enroll_classic(by, std::move(request), *subscription);
   if (!enrolled) return refused_with(enrolled.error());
   Member& member = **enrolled;
@@ -116,11 +111,10 @@ JoinAnswer AssignedGroup::join(Instant now, const ConsumerGroup::Joining& by, Jo
   if (member.stored.revoking.empty()) member.due = Instant::never();
   reconcile(now, member, identify(subscription->owned, around_.topics), true);
   member.due = std::min(member.due, now + member.stored.profile.rebalance_ms * 1ms);
-  answer.member_id = member.stored.profile.id;
-  answer.generation_id = member.stored.epoch;
-  answer.protocol_type = consumer_protocol;
-  answer.protocol_name = member.stored.profile.protocols.front().name;
-  return answer;
+  return {.generation_id = member.stored.epoch,
+          .protocol_type = consumer_protocol,
+          .protocol_name = member.stored.profile.protocols.front().name,
+          .member_id = member.stored.profile.id};
 }
 
 Answer<AssignedGroup::Member*> AssignedGroup::enroll_classic(const ConsumerGroup::Joining& by, JoinRequest request,
@@ -163,23 +157,15 @@ Answer<AssignedGroup::Member*> AssignedGroup::find_classic(Instant now, const Me
 }
 
 SyncAnswer AssignedGroup::sync(Instant now, const SyncRequest& request) {
-  SyncAnswer answer;
   const Answer<Member*> found = find_classic(now, request);
-  if (!found) {
-    answer.error = found.error();
-    return answer;
-  }
+  if (!found) return {.error = found.error()};
   Member& member = **found;
   // A member that must revoke learns from this assignment what it loses.
-  if (member.stored.revoking.empty() && member.stored.epoch != epoch_) {
-    answer.error = LogError::rebalancing;
-    return answer;
-  }
+  if (member.stored.revoking.empty() && member.stored.epoch != epoch_) return {.error = LogError::rebalancing};
   if (member.stored.revoking.empty()) member.due = Instant::never();
-  answer.protocol_type = consumer_protocol;
-  answer.protocol_name = request.protocol_name.value_or(member.stored.profile.protocols.front().name);
-  answer.assignment = classic_assignment(member, all_visible);
-  return answer;
+  return {.protocol_type = consumer_protocol,
+          .protocol_name = request.protocol_name.value_or(member.stored.profile.protocols.front().name),
+          .assignment = classic_assignment(member, all_visible)};
 }
 
 LogError AssignedGroup::heartbeat(Instant now, const MemberClaim& request) {

@@ -131,10 +131,9 @@ void ConsumerGroup::join(Instant now, const Joining& by, JoinRequest request) {
   }
   if (std::string id = request.member_id; expected_.erase(id) > 0)
     return add(now, by, std::move(id), std::move(request));
-  Member* member = nullptr;
-  error = find(request.member_id, request.group_instance_id, member);
-  if (error != LogError::none) return refuse_join(by.ticket, error, request.member_id);
-  join_again(now, by, *member, std::move(request));
+  const Answer<Member*> member = find(request.member_id, request.group_instance_id);
+  if (!member) return refuse_join(by.ticket, member.error(), request.member_id);
+  join_again(now, by, **member, std::move(request));
 }
 
 void ConsumerGroup::add(Instant now, const Joining& by, std::string id, JoinRequest request) {
@@ -269,11 +268,9 @@ Generation ConsumerGroup::generation() const {
 // Assignments.
 
 void ConsumerGroup::sync(Instant now, uint64_t ticket, SyncRequest request) {
-  Member* member = nullptr;
-  if (const LogError error =
-          find_current(now, request.generation_id, request.member_id, request.group_instance_id, member);
-      error != LogError::none)
-    return refuse_sync(ticket, error);
+  const Answer<Member*> found = find_current(now, request);
+  if (!found) return refuse_sync(ticket, found.error());
+  Member* const member = *found;
   if (state_ == State::joining) return refuse_sync(ticket, LogError::rebalancing);
   if (request.protocol_type.value_or(protocol_type_) != protocol_type_ ||
       request.protocol_name.value_or(protocol_) != protocol_)
@@ -303,39 +300,33 @@ void ConsumerGroup::assign(std::vector<SyncRequest::Assignment> assignments) {
 
 // Members.
 
-LogError ConsumerGroup::find(const std::string& id, const std::optional<std::string>& instance, Member*& found) {
+Answer<ConsumerGroup::Member*> ConsumerGroup::find(const std::string& id, const std::optional<std::string>& instance) {
   if (instance) {
     auto known = instances_.find(*instance);
-    if (known == instances_.end()) return LogError::unknown_member;
-    if (known->second != id) return LogError::member_replaced;
+    if (known == instances_.end()) return refuse(LogError::unknown_member);
+    if (known->second != id) return refuse(LogError::member_replaced);
   }
   auto member = members_.find(id);
-  if (member == members_.end()) return LogError::unknown_member;
-  found = &member->second;
-  return LogError::none;
+  if (member == members_.end()) return refuse(LogError::unknown_member);
+  return &member->second;
 }
 
-LogError ConsumerGroup::find_current(Instant now, int32_t generation, const std::string& id,
-                                     const std::optional<std::string>& instance, Member*& found) {
-  if (const LogError error = find(id, instance, found); error != LogError::none) return error;
-  if (generation != number_) return LogError::wrong_generation;
-  touch(now, *found);
-  return LogError::none;
+Answer<ConsumerGroup::Member*> ConsumerGroup::find_current(Instant now, const MemberClaim& claim) {
+  TRY(Member* const member, find(claim.member_id, claim.group_instance_id));
+  if (claim.generation_id != number_) return refuse(LogError::wrong_generation);
+  touch(now, *member);
+  return member;
 }
 
 LogError ConsumerGroup::heartbeat(Instant now, const MemberClaim& request) {
-  Member* member = nullptr;
-  const LogError error = find_current(now, request.generation_id, request.member_id, request.group_instance_id, member);
-  if (error != LogError::none) return error;
+  if (const Answer<Member*> found = find_current(now, request); !found) return found.error();
   return state_ == State::joining ? LogError::rebalancing : LogError::none;
 }
 
 LogError ConsumerGroup::check_commit(Instant now, const CommitRequest& request) {
   // Tools and consumers that choose their partitions themselves have no generation.
   if (request.generation_id < 0 && members_.empty()) return LogError::none;
-  Member* member = nullptr;
-  const LogError error = find_current(now, request.generation_id, request.member_id, request.group_instance_id, member);
-  if (error != LogError::none) return error;
+  if (const Answer<Member*> found = find_current(now, request); !found) return found.error();
   return state_ == State::syncing ? LogError::rebalancing : LogError::none;
 }
 
@@ -346,11 +337,9 @@ std::vector<LogError> ConsumerGroup::leave(Instant now, const std::vector<Leavin
     std::string id = each.member_id;
     if (id.empty() && each.group_instance_id)
       if (auto known = instances_.find(*each.group_instance_id); known != instances_.end()) id = known->second;
-    Member* member = nullptr;
-    LogError error = LogError::none;
-    if (expected_.erase(id) == 0) error = find(id, each.group_instance_id, member);
-    if (member != nullptr && std::ranges::find(gone, id) == gone.end()) gone.push_back(id);
-    outcomes.push_back(error);
+    const Answer<Member*> member = expected_.erase(id) > 0 ? nullptr : find(id, each.group_instance_id);
+    if (member.value_or(nullptr) != nullptr && std::ranges::find(gone, id) == gone.end()) gone.push_back(id);
+    outcomes.push_back(member ? LogError::none : member.error());
   }
   remove(now, gone);
   return outcomes;
@@ -414,10 +403,7 @@ void ConsumerGroup::answer_join(Instant now, uint64_t ticket, Member& member, bo
 }
 
 void ConsumerGroup::refuse_join(uint64_t ticket, LogError error, const std::string& member_id) {
-  JoinAnswer response;
-  response.error = error;
-  response.member_id = member_id;
-  output_.joined.emplace_back(ticket, std::move(response));
+  output_.joined.emplace_back(ticket, JoinAnswer{.error = error, .member_id = member_id});
 }
 
 void ConsumerGroup::answer_sync(Instant now, uint64_t ticket, Member& member) {
@@ -430,9 +416,7 @@ void ConsumerGroup::answer_sync(Instant now, uint64_t ticket, Member& member) {
 }
 
 void ConsumerGroup::refuse_sync(uint64_t ticket, LogError error) {
-  SyncAnswer response;
-  response.error = error;
-  output_.synced.emplace_back(ticket, std::move(response));
+  output_.synced.emplace_back(ticket, SyncAnswer{.error = error});
 }
 
 // For people.

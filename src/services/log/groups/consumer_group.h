@@ -126,9 +126,8 @@ class ConsumerGroup {
   LogError check_join(const JoinRequest& request) const;
   size_t metadata_bytes() const;
   const Member* member_of(const JoinRequest& request) const;
-  LogError find(const std::string& id, const std::optional<std::string>& instance, Member*& found);
-  LogError find_current(Instant now, int32_t generation, const std::string& id,
-                        const std::optional<std::string>& instance, Member*& found);
+  Answer<Member*> find(const std::string& id, const std::optional<std::string>& instance);
+  Answer<Member*> find_current(Instant now, const MemberClaim& claim);
   void add(Instant now, const Joining& by, std::string id, JoinRequest request);
   void join_again(Instant now, const Joining& by, Member& member, JoinRequest request);
   void take_place(Instant now, const Joining& by, const std::string& old_id, JoinRequest request);

@@ -14,13 +14,6 @@ constexpr Duration expiry_pause = std::chrono::minutes(10), tidy_step_pause = 10
 /// Long scans let other work run after so many records.
 constexpr size_t records_per_step = 500;
 
-template <class Response>
-Response refused(LogError error) {
-  Response response;
-  response.error = error;
-  return response;
-}
-
 size_t left_of(size_t limit, size_t used) { return limit - std::min(limit, used); }
 
 ListedGroup listed_as_empty(const StoredGroups::Group& group) {
@@ -366,16 +359,16 @@ Task<Status> Coordinator::pace_tidying(group::Term term, size_t& reads) {
 template <class Reply>
 Task<Reply> Coordinator::take_step(std::string id, Waiting<Reply>& waiting,
                                    std::function<void(LiveGroup&, uint64_t ticket)> step) {
-  if (const LogError error = co_await become_ready(id); error != LogError::none) co_return refused<Reply>(error);
+  if (const LogError error = co_await become_ready(id); error != LogError::none) co_return Reply{.error = error};
   const Result<Live*> found = live(id);
-  if (!found) co_return refused<Reply>(LogError::coordinator_loading);
+  if (!found) co_return Reply{.error = LogError::coordinator_loading};
   OneShot<Reply> answer;
   const uint64_t ticket = next_ticket_++;
   waiting[ticket] = answer.sender();
   step((*found)->group, ticket);
   carry_out(**found);
   auto answered = co_await answer.receive();
-  co_return answered ? std::move(*answered) : refused<Reply>(LogError::not_coordinator);
+  co_return answered ? std::move(*answered) : Reply{.error = LogError::not_coordinator};
 }
 
 Task<JoinAnswer> Coordinator::join(JoinRequest request, ConsumerGroup::Joining by) {

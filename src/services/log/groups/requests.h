@@ -50,11 +50,11 @@ struct JoinAnswer {
   };
   LogError error = LogError::none;
   int32_t generation_id = -1;
-  std::optional<std::string> protocol_type, protocol_name;
-  std::string leader;
+  std::optional<std::string> protocol_type{}, protocol_name{};
+  std::string leader{};
   bool skip_assignment = false;
-  std::string member_id;
-  std::vector<Member> members;  // for the leader only
+  std::string member_id{};
+  std::vector<Member> members{};  // for the leader only
 };
 
 struct SyncRequest : MemberClaim {
@@ -69,8 +69,8 @@ struct SyncRequest : MemberClaim {
 
 struct SyncAnswer {
   LogError error = LogError::none;
-  std::optional<std::string> protocol_type, protocol_name;
-  kafka::Blob assignment;
+  std::optional<std::string> protocol_type{}, protocol_name{};
+  kafka::Blob assignment{};
 };
 
 /// Administrators may name a static member by its instance id alone.

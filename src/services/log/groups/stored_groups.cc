@@ -170,7 +170,7 @@ Status StoredGroups::apply(GroupChange change) {
     TRY_STATUS(remove(group));
     return resize(before, {});
   }
-  TRY_STATUS(write(group_key(group.id), encode_stored(group)));
+  TRY_STATUS(map_.write(group_key(group.id), encode_stored(group)));
   return resize(before, group.sizes);
 }
 
@@ -182,8 +182,8 @@ Status StoredGroups::set_generation(Group& group, Generation generation) {
   std::vector<Generation::Member> members = std::exchange(generation.members, {});
   group.generation = std::move(generation);
   group.has_members = !members.empty();
-  if (members.empty()) return write(members_key(group.id), std::nullopt);
-  return write(members_key(group.id), encode_stored(members));
+  if (members.empty()) return map_.write(members_key(group.id), std::nullopt);
+  return map_.write(members_key(group.id), encode_stored(members));
 }
 
 Status StoredGroups::set_assigned(Group& group, AssignedChange change) {
@@ -195,9 +195,9 @@ Status StoredGroups::set_assigned(Group& group, AssignedChange change) {
   for (AssignedMember& member : change.members) TRY_STATUS(set_member(group, member.profile.id, encode_stored(member)));
   const bool had_members = std::exchange(group.has_members, group.assigned_members > 0);
   if (had_members == group.has_members) return {};
-  if (had_members) return write(members_key(group.id), std::nullopt);
+  if (had_members) return map_.write(members_key(group.id), std::nullopt);
   std::vector<Generation::Member> none;
-  return write(members_key(group.id), encode_stored(none));
+  return map_.write(members_key(group.id), encode_stored(none));
 }
 
 /// Without a record it removes the member.
@@ -212,7 +212,7 @@ Status StoredGroups::set_member(Group& group, std::string_view member_id, std::o
     group.sizes.group_bytes += static_cast<int64_t>(member_overhead_bytes + record->size());
     ++group.assigned_members;
   }
-  return write(std::move(key), std::move(record));
+  return map_.write(std::move(key), std::move(record));
 }
 
 Status StoredGroups::remove_assigned(const Group& group) {
@@ -232,9 +232,9 @@ Status StoredGroups::set_offset(Group& group, GroupOffset offset) {
   const bool deletes = offset.offset < 0 && !offset.negative;
   if (deletes && !old) return {};  // a tombstone would only slow down scans
   if (!group.is_share()) watcher_(group.id, {offset.topic, offset.partition});
-  if (deletes) return write(std::move(key), std::nullopt);
+  if (deletes) return map_.write(std::move(key), std::nullopt);
   group.sizes.offset_bytes += static_cast<int64_t>(offset.bytes());
-  return write(std::move(key), encode_stored(offset));
+  return map_.write(std::move(key), encode_stored(offset));
 }
 
 /// Outside a transaction. They are later than those that transactions hold, which must not replace them.
@@ -269,9 +269,9 @@ Status StoredGroups::replace_held(Group& group, const Held& before, Held after) 
   for (const GroupOffset& offset : before.offsets) group.sizes.offset_bytes -= static_cast<int64_t>(offset.bytes());
   for (const GroupOffset& offset : after.offsets) group.sizes.offset_bytes += static_cast<int64_t>(offset.bytes());
   if (before.offsets.empty()) ++group.transactions;
-  if (!after.offsets.empty()) return write(held_key(group.id, after.producer), encode_stored(after));
+  if (!after.offsets.empty()) return map_.write(held_key(group.id, after.producer), encode_stored(after));
   --group.transactions;
-  return write(held_key(group.id, after.producer), std::nullopt);
+  return map_.write(held_key(group.id, after.producer), std::nullopt);
 }
 
 Status StoredGroups::remove(const Group& group) {
@@ -297,12 +297,8 @@ Status StoredGroups::resize(Sizes before, Sizes after) {
   TRY(Sizes all, sizes());
   all.group_bytes += after.group_bytes - before.group_bytes;
   all.offset_bytes += after.offset_bytes - before.offset_bytes;
-  if (all.group_bytes == 0) return write(Bytes(sizes_key), std::nullopt);
-  return write(Bytes(sizes_key), encode_stored(all));
-}
-
-Status StoredGroups::write(Bytes key, std::optional<Bytes> value) {
-  return map_.write(std::move(key), std::move(value));
+  if (all.group_bytes == 0) return map_.write(Bytes(sizes_key), std::nullopt);
+  return map_.write(Bytes(sizes_key), encode_stored(all));
 }
 
 // Reads.

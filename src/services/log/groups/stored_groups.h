@@ -164,7 +164,6 @@ class StoredGroups {
   Status replace_held(Group& group, const Held& before, Held after);
   Status remove(const Group& group);
   Status resize(Sizes before, Sizes after);
-  Status write(Bytes key, std::optional<Bytes> value);
 
   OrderedMap& map_;
   const OffsetWatcher watcher_;
