@@ -20,7 +20,6 @@ class Connection {
                           .from = pipeline.stream().remote_address(),
                           .on_progress = [this] { on_progress(); }}),
         link_(broker, pipeline, session_, "AMQP 0-9-1"),
-        close_timer_(broker.context.executor),
         tasks_(broker.context.executor) {
     link_.frame_max = agreement_.frame_max;
     link_.takes_cancels = agreement_.takes_cancels;
@@ -35,7 +34,8 @@ class Connection {
     tasks_.spawn(link_.serve_in_turn(channels_, [this](const Error& why) { close(why); }));
     Bytes heartbeat;
     Frame().append_to(heartbeat);
-    if (agreement_.heartbeat > 0s) tasks_.spawn(link_.send_heartbeats(agreement_.heartbeat / 2, std::move(heartbeat)));
+    if (agreement_.heartbeat > 0s)
+      tasks_.spawn(ClientLink::send_heartbeats(link_.pipeline, agreement_.heartbeat / 2, std::move(heartbeat)));
     while (!has_ended_ && co_await receive()) co_await take_frames();
     link_.is_closing = true;
     tasks_.cancel();
@@ -167,7 +167,7 @@ class Connection {
   void close(const Refusal& refusal) {
     if (std::exchange(link_.is_closing, true)) return;
     send_close(pipeline_, 0, refusal, refusal.code == ReplyCode::connection_forced ? MethodId::none : latest_);
-    close_timer_.arm(now() + Link::close_limit, [this] { pipeline_.close(); });
+    link_.close_after(Link::close_limit);
   }
 
   void on_progress() {
@@ -185,7 +185,6 @@ class Connection {
   std::map<uint16_t, std::shared_ptr<Channel>> channels_;
   MethodId latest_ = MethodId::none;
   bool has_ended_ = false, owes_close_ok_ = false;
-  Timer close_timer_;
   TaskGroup tasks_;
 };
 

@@ -100,13 +100,13 @@ class Connection {
                           .from = pipeline.stream().remote_address(),
                           .on_progress = [this] { on_progress(); }}),
         peer_(broker, pipeline, session_, "AMQP 1-0"),
-        close_timer_(broker.context.executor),
         tasks_(broker.context.executor) {
     peer_.container = opening.container;
     peer_.frame_max = opening.frame_max;
     Bytes heartbeat;
     Frame::append(heartbeat, 0, "");
-    if (opening.heartbeat > 0s) tasks_.spawn(peer_.send_heartbeats(opening.heartbeat, std::move(heartbeat)));
+    if (opening.heartbeat > 0s)
+      tasks_.spawn(ClientLink::send_heartbeats(peer_.pipeline, opening.heartbeat, std::move(heartbeat)));
   }
 
   Task<void> run() {
@@ -160,11 +160,7 @@ class Connection {
     }
     if (found == channels_.end())
       co_return fail(ErrorCode::invalid_argument, "a frame names a channel without a session");
-    if (type == Type::transfer && peer_.must_admit()) {
-      co_await peer_.wait_for_rate();
-      co_await peer_.wait_for_disk();
-      if (peer_.pipeline.closed()) co_return fail(ErrorCode::closed, "the client has gone");
-    }
+    if (type == Type::transfer && peer_.must_admit()) CO_TRY_STATUS(co_await peer_.admit());
     if (type != Type::end) co_return co_await found->second->take(frame);
     co_await found->second->end(true);
     CO_TRY_STATUS(co_await session_.sender().drain());
@@ -177,8 +173,7 @@ class Connection {
   /// The client may still answer.
   void close(const Error& why, BytesView condition = {}) {
     peer_.send(0, make::list(Type::close, {error_from(why, condition)}));
-    if (!std::exchange(peer_.is_closing, true))
-      close_timer_.arm(tasks_.executor().now() + Peer::close_limit, [this] { peer_.pipeline.close(); });
+    if (!std::exchange(peer_.is_closing, true)) peer_.close_after(Peer::close_limit);
   }
 
   void on_progress() {
@@ -191,7 +186,6 @@ class Connection {
   Peer peer_;
   std::map<uint16_t, std::shared_ptr<Channel>> channels_;
   bool has_ended_ = false;
-  Timer close_timer_;
   TaskGroup tasks_;
 };
 

@@ -41,7 +41,7 @@ bool ClientLink::has_activemq_names() const {
   return broker.context.settings.flag(activemq_names_setting);
 }
 
-Task<void> ClientLink::send_heartbeats(Duration every, Bytes frame) {
+Task<void> ClientLink::send_heartbeats(Pipeline& pipeline, Duration every, Bytes frame) {
   while (true) {
     co_await sleep_for(every);
     if (pipeline.backlog() > 0) continue;
@@ -62,6 +62,12 @@ Task<void> ClientLink::wait_for_disk() {
     session.sender().flush();
     co_await sleep_for(disk_poll);
   }
+}
+
+Task<Status> ClientLink::admit() {
+  co_await wait_for_rate();
+  co_await wait_for_disk();
+  co_return pipeline.closed() ? fail(ErrorCode::closed, "the client has gone") : Status();
 }
 
 }  // namespace asterism::queues

@@ -55,9 +55,15 @@ struct ClientLink {
   Task<void> wait_for_rate();
   /// Also ends when the pipeline is closed.
   Task<void> wait_for_disk();
+  /// Waits for both. Errors: closed.
+  Task<Status> admit();
+  /// Closes the pipeline after the delay, in which the client can read why.
+  void close_after(Duration delay) {
+    close_timer_.arm(broker.context.executor.now() + delay, [this] { pipeline.close(); });
+  }
 
   /// For ever, unless other output waits.
-  Task<void> send_heartbeats(Duration every, Bytes frame);
+  static Task<void> send_heartbeats(Pipeline& pipeline, Duration every, Bytes frame);
   /// Lets the parts of a connection deliver in turn until it closes. They have has_work() and deliver().
   template <class Pointer>
   Task<void> serve_in_turn(const std::map<uint16_t, Pointer>& parts, std::function<void(const Error&)> on_error) {
@@ -102,6 +108,7 @@ struct ClientLink {
  private:
   Task<Status> receive_in_turn(ClientInput& input, Duration silence_max);
 
+  Timer close_timer_{broker.context.executor};
   const std::list<const ClientLink*>::iterator listed_ = broker.clients.links.insert(broker.clients.links.end(), this);
 };
 

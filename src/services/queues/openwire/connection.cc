@@ -42,7 +42,6 @@ class Connection {
                           .from = transport.pipeline.stream().remote_address(),
                           .on_progress = [this] { on_progress(); }}),
         link_(broker, transport.pipeline, session_, "OpenWire"),
-        close_timer_(broker.context.executor),
         tasks_(broker.context.executor) {
     link_.client_id = info.client_id;
   }
@@ -152,11 +151,7 @@ class Connection {
 
   Task<Status> take(const JmsMessage& sent) {
     is_replaying_ = false;
-    if (link_.must_admit()) {
-      co_await link_.wait_for_rate();
-      co_await link_.wait_for_disk();
-      if (link_.pipeline.closed()) co_return fail(ErrorCode::closed, "the client has gone");
-    }
+    if (link_.must_admit()) CO_TRY_STATUS(co_await link_.admit());
     CO_TRY(const Destination target, co_await link_.resolve(sent.destination, Permission::write));
     Result<Arrived> arrived;
     co_await in_slices_if(sent.content.value_or("").size() > body_piece_bytes,
@@ -338,7 +333,7 @@ class Connection {
     if (std::exchange(link_.is_closing, true)) return;
     if (!has_failover_) append_connection_error(link_.pipeline.output(), JavaException::of(why));
     link_.pipeline.flush();
-    close_timer_.arm(tasks_.executor().now() + 1s, [this] { link_.pipeline.close(); });
+    link_.close_after(1s);
   }
 
   void on_progress() {
@@ -360,7 +355,6 @@ class Connection {
   std::vector<Unanswered> unanswered_;
   bool has_ended_ = false;
   std::optional<RemoveInfo> removal_;  // of the connection
-  Timer close_timer_;
   TaskGroup tasks_;
 };
 

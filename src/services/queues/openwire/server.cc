@@ -31,15 +31,6 @@ Task<Result<Command>> await_login(Broker& broker, Transport& transport) {
   co_return co_await with_timeout(ClientLink::handshake_limit, next_command(transport));
 }
 
-Task<void> send_keep_alives(Pipeline& pipeline, Duration every) {
-  while (true) {
-    co_await sleep_for(every);
-    if (pipeline.backlog() > 0) continue;
-    append_keep_alive(pipeline.output());
-    pipeline.flush();
-  }
-}
-
 Task<Result<std::optional<Principal>>> log_in(Broker& broker, const ConnectionInfo& info, Address from) {
   if (info.client_id.empty() || info.client_id.size() > name_bytes_max)
     co_return fail(ErrorCode::invalid_argument, "a client id has 1 to {} bytes", name_bytes_max);
@@ -84,7 +75,10 @@ Task<void> serve(Broker& broker, Pipeline& pipeline, ClientInput& input) {
   TaskGroup keep_alives(broker.context.executor);
   if (format->inactivity > 0s) {
     transport.silence_max = format->inactivity + first_keep_alive_delay;
-    keep_alives.spawn(send_keep_alives(pipeline, std::max(format->inactivity / 3, keep_alive_interval_least)));
+    Bytes frame;
+    append_keep_alive(frame);
+    const Duration every = std::max(format->inactivity / 3, keep_alive_interval_least);
+    keep_alives.spawn(ClientLink::send_heartbeats(pipeline, every, std::move(frame)));
   }
   if (const Status served = co_await serve_connections(broker, transport); !served)
     append_connection_error(pipeline.output(), JavaException::of(served.error()));

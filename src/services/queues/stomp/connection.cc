@@ -91,7 +91,6 @@ class Connection {
                           .from = pipeline.stream().remote_address(),
                           .on_progress = [this] { on_progress(); }}),
         link_(broker, pipeline, session_, "STOMP"),
-        close_timer_(broker.context.executor),
         tasks_(broker.context.executor) {
     link_.version = greeting.version;
     link_.client_id = greeting.client_id;
@@ -105,7 +104,8 @@ class Connection {
                     {"session", fmt::format("{:x}", session_.id())},
                     {"heart-beat", fmt::format("{},{}", greeting_.sends_every / 1ms, greeting_.expects_every / 1ms)}}});
     tasks_.spawn(link_.serve_in_turn(only_, [this](const Error& why) { close(why); }));
-    if (greeting_.sends_every > 0s) tasks_.spawn(link_.send_heartbeats(greeting_.sends_every * 3 / 4, "\n"));
+    if (greeting_.sends_every > 0s)
+      tasks_.spawn(ClientLink::send_heartbeats(link_.pipeline, greeting_.sends_every * 3 / 4, "\n"));
     do {
       session_.note_arrival();
       co_await take_frames();
@@ -198,11 +198,7 @@ class Connection {
   }
 
   Task<Status> send(const Frame& frame, Transaction* transaction, Unanswered& pending) {
-    if (link_.must_admit()) {
-      co_await link_.wait_for_rate();
-      co_await link_.wait_for_disk();
-      if (link_.pipeline.closed()) co_return fail(ErrorCode::closed, "the client has gone");
-    }
+    if (link_.must_admit()) CO_TRY_STATUS(co_await link_.admit());
     CO_TRY(const BytesView address, frame.required("destination"));
     CO_TRY(Destination destination, Destination::parse(address, kind_in(frame, "destination-type")));
     if (!link_.destinations.is_known(destination)) {
@@ -229,7 +225,7 @@ class Connection {
     if (std::exchange(link_.is_closing, true)) return;
     append_error(link_.pipeline.output(), why, receipt, link_.version);
     link_.pipeline.flush();
-    close_timer_.arm(tasks_.executor().now() + 1s, [this] { link_.pipeline.close(); });
+    link_.close_after(1s);
   }
 
   void on_progress() {
@@ -246,7 +242,6 @@ class Connection {
   std::map<Bytes, Transaction, std::less<>> transactions_;
   std::vector<Unanswered> unanswered_;
   bool has_ended_ = false;
-  Timer close_timer_;
   TaskGroup tasks_;
 };
 
