@@ -1,5 +1,6 @@
 #include "services/databases/server/postmaster.h"
 
+#include "engine/base/ascii.h"
 #include "engine/base/utf8.h"
 #include "engine/runtime/programs.h"
 #include "engine/runtime/timeout.h"
@@ -188,13 +189,12 @@ Status Postmaster::read_log() {
   if (has_line_beginning(text, "FATAL:  database locale is incompatible")) lacks_locale_ = true;
   BytesView rest = text;
   while (!rest.empty() && logged_lines_.take(context.executor.now(), logged_lines_per_second, logged_lines_at_once)) {
-    const BytesView line = rest.substr(0, rest.find('\n'));
+    const BytesView line = take_until(rest, '\n');
     const std::string words = to_utf8(line.substr(0, logged_line_bytes_max));
     context.log.info("PostgreSQL: {}", words);
     // While it starts, the server refuses connections with a FATAL too.
     if (words.starts_with("PANIC") || (words.starts_with("FATAL") && !words.contains("the database system is")))
       last_words_ = " after " + words;
-    rest.remove_prefix(std::min(rest.size(), line.size() + 1));
   }
   return {};
 }

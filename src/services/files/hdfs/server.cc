@@ -5,6 +5,7 @@
 #include "engine/runtime/timeout.h"
 #include "front/access/over_limit.h"
 #include "front/clients/pipeline.h"
+#include "front/clients/stream_tasks.h"
 #include "services/files/hdfs/block_transfer.h"
 
 namespace asterism::hdfs {
@@ -204,14 +205,11 @@ Status Server::listen_for_blocks(const Address& address) {
 
 Task<Result<std::unique_ptr<Stream>>> Server::connect_for_blocks(NodeId node) {
   constexpr Duration limit = 5s;
-  const auto connection = [](Network& network, Address to) -> Task<Result<std::unique_ptr<Stream>>> {
-    co_return co_await connect(network, to);
-  };
   if (node == context_.self) co_return nullptr;
   const NodeInfo* info = context_.member.cluster.node(node);
   if (info == nullptr || info->port(data_port) == 0)
     co_return fail(ErrorCode::not_found, "node {} serves no blocks", node);
-  co_return co_await with_timeout(limit, connection(context_.plain_clients, {info->host, info->port(data_port)}));
+  co_return co_await with_timeout(limit, connect_stream(context_.plain_clients, {info->host, info->port(data_port)}));
 }
 
 Status Server::listen(const Address& address, Connections::Serve serve) {

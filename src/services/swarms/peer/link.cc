@@ -1,6 +1,7 @@
 #include "services/swarms/peer/link.h"
 
 #include "engine/runtime/io.h"
+#include "front/clients/stream_tasks.h"
 #include "services/swarms/wire/digest.h"
 
 namespace asterism::swarms {
@@ -29,10 +30,7 @@ Task<Status> Link::receive() {
   CO_TRY(Bytes bytes, co_await read(*stream_, link_read_bytes));
   if (bytes.empty()) co_return fail(ErrorCode::closed, "the peer has closed the connection");
   if (decrypt_) decrypt_->apply(bytes);
-  if (in.empty())
-    in = std::move(bytes);
-  else
-    in += bytes;
+  append_received(in, std::move(bytes));
   co_return Status();
 }
 

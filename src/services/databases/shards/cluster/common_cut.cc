@@ -12,13 +12,11 @@ std::string ShardCut::text() const { return fmt::format("{}@{}@{}@{}", instance,
 
 std::optional<ShardCut> ShardCut::parse(std::string_view text) {
   std::string_view rest = text;
-  const auto take = [&] {
-    const std::string_view field = take_until(rest, '@');
-    return field;
-  };
-  const auto take_number = [&] { return parse_unsigned(take()).value_or(0); };
-  ShardCut cut{
-      .instance = std::string(take()), .timeline = take_number(), .position = take_number(), .id = take_number()};
+  const auto take_number = [&] { return parse_unsigned(take_until(rest, '@')).value_or(0); };
+  ShardCut cut{.instance = std::string(take_until(rest, '@')),
+               .timeline = take_number(),
+               .position = take_number(),
+               .id = take_number()};
   if (cut.text() != text) return std::nullopt;
   return cut;
 }

@@ -21,10 +21,7 @@ std::string PreparedName::text() const {
 std::optional<PreparedName> PreparedName::parse(std::string_view text) {
   if (!text.starts_with(prepared_prefix)) return std::nullopt;
   std::string_view rest = text.substr(prepared_prefix.size());
-  const auto take_number = [&] {
-    const std::string_view digits = take_until(rest, ':');
-    return parse_unsigned(digits).value_or(0);
-  };
+  const auto take_number = [&] { return parse_unsigned(take_until(rest, ':')).value_or(0); };
   const PreparedName name{.decider = take_number(), .transaction = take_number(), .nonce = take_number()};
   if (name.text() != text || name.nonce > INT64_MAX) return std::nullopt;
   return name;
