@@ -4,6 +4,7 @@
 
 #include "engine/cluster/verdict_watch.h"
 #include "front/access/over_limit.h"
+#include "front/http/json_members.h"
 #include "front/service/json_router.h"
 #include "front/service/request_parts.h"
 #include "node/audit_trail.h"
@@ -108,9 +109,7 @@ static Task<void> fetch_member_report(Node& node, NodeId member, RpcMethod metho
   const std::string name = node.cluster().name_of(member);
   const auto answer = co_await node.rpc().call(member, method, {}, deadline);
   if (!answer) co_return;
-  boost::json::error_code malformed;
-  boost::json::value report = boost::json::parse(*answer, malformed);
-  if (report.is_object()) reports[name] = std::move(report);
+  if (auto report = parse_json_object(*answer)) reports[name] = std::move(*report);
 }
 
 /// What the members answer to `method` in time, by name. Those that `reports` has already are not asked.

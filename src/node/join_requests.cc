@@ -3,6 +3,7 @@
 #include <boost/json.hpp>
 
 #include "front/access/scram.h"
+#include "front/http/json_members.h"
 #include "front/http/url.h"
 #include "front/service/node_environment.h"
 #include "front/service/request_parts.h"
@@ -40,11 +41,8 @@ Result<int64_t> required_number(const boost::json::object& object, const char* n
 }
 
 Result<boost::json::object> object_of(const HttpRequest& request) {
-  boost::json::error_code error;
-  if (request.body.size() <= body_bytes_max) {
-    boost::json::value body = boost::json::parse(request.body, error);
-    if (!error && body.is_object()) return std::move(body.get_object());
-  }
+  if (request.body.size() <= body_bytes_max)
+    if (auto body = parse_json_object(request.body)) return std::move(*body);
   return fail(ErrorCode::corrupt, "the body must be a JSON object of {} bytes at most", body_bytes_max);
 }
 

@@ -2,6 +2,7 @@
 #include "node/node_parts.h"
 
 #include "engine/runtime/timeout.h"
+#include "front/http/json_members.h"
 #include "front/service/user_programs.h"
 #include "node/node_rpc.h"
 
@@ -161,10 +162,9 @@ Task<bool> Node::Parts::majority_stays() {
   if (2 * others.size() <= members.size()) co_return false;
   co_await sleep_for(signals_spread);
   const auto stays = [](const Result<Bytes>& answer) {
-    boost::json::error_code ignored;
-    const boost::json::value load = boost::json::parse(answer.value_or(""), ignored);
-    const boost::json::value* state = load.find_pointer("/state", ignored);
-    return state != nullptr && (*state == to_string(NodeState::serving) || *state == to_string(NodeState::rebuilding));
+    const auto load = parse_json_object(answer.value_or(""));
+    const std::string state = load ? exact_text_member(*load, "state") : "";
+    return state == to_string(NodeState::serving) || state == to_string(NodeState::rebuilding);
   };
   const auto answers = co_await member->rpc.call_all(others, rpc_method::node_load, {}, stay_ask_limit);
   co_return 2 * static_cast<size_t>(std::ranges::count_if(answers, stays)) > members.size();

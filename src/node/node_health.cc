@@ -5,6 +5,7 @@
 #include "engine/cluster/verdict_watch.h"
 #include "engine/runtime/io.h"
 #include "engine/runtime/timeout.h"
+#include "front/http/json_members.h"
 #include "front/service/user_programs.h"
 #include "node/node_parts.h"
 #include "node/node_rpc.h"
@@ -13,23 +14,19 @@ namespace asterism {
 
 constexpr Duration state_limit = 500ms;
 
-/// Null where the node does not answer.
-static Task<boost::json::value> ask_load(Rpc& rpc, NodeId node, Instant deadline) {
+/// Empty where the node does not answer.
+static Task<boost::json::object> ask_load(Rpc& rpc, NodeId node, Instant deadline) {
   const auto answer = co_await rpc.call(node, rpc_method::node_load, {}, deadline);
-  boost::json::error_code ignored;
-  co_return boost::json::parse(answer.value_or(""), ignored);
+  co_return parse_json_object(answer.value_or("")).value_or(boost::json::object());
 }
 
-static bool has_state(const boost::json::value& load, NodeState state) {
-  boost::json::error_code ignored;
-  const boost::json::value* told = load.find_pointer("/state", ignored);
-  return told != nullptr && *told == to_string(state);
+static bool has_state(const boost::json::object& load, NodeState state) {
+  return exact_text_member(load, "state") == to_string(state);
 }
 
 static Task<void> note_if_rebuilding(Rpc& rpc, NodeId node, Instant deadline, std::set<NodeId>& rebuilding) {
-  const boost::json::value load = co_await ask_load(rpc, node, deadline);
-  boost::json::error_code ignored;
-  const boost::json::value* lacks = load.find_pointer("/lacks_rows", ignored);  // only a node that refills says it
+  const boost::json::object load = co_await ask_load(rpc, node, deadline);
+  const boost::json::value* lacks = load.if_contains("lacks_rows");  // only a node that refills says it
   if (lacks != nullptr ? *lacks == true : has_state(load, NodeState::rebuilding)) rebuilding.insert(node);
 }
 

@@ -3,6 +3,7 @@
 #include <fmt/ranges.h>
 #include <boost/json.hpp>
 
+#include "front/http/json_members.h"
 #include "services/databases/server/servers.h"
 #include "services/databases/sql_files.h"
 
@@ -49,9 +50,7 @@ class RowComparison {
   Task<Result<json::object>> ask(NodeId node) {
     query_.set_wants_standby(node != primary_);
     CO_TRY(const Bytes answer, co_await ask_server(member_, node, query_, deadline_));
-    json::error_code malformed;
-    json::value parsed = json::parse(answer, malformed);
-    if (parsed.is_object()) co_return std::move(parsed.get_object());
+    if (auto parsed = parse_json_object(answer)) co_return std::move(*parsed);
     if (answer.empty()) co_return json::object();  // a database without tables
     co_return fail(ErrorCode::internal, "the answer of {} is no JSON object", member_.cluster.name_of(node));
   }

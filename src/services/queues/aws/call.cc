@@ -3,6 +3,7 @@
 #include <boost/json.hpp>
 
 #include "engine/base/ascii.h"
+#include "front/http/json_members.h"
 #include "services/queues/aws/envelope.h"
 #include "services/queues/store/named_policies.h"
 
@@ -98,9 +99,8 @@ Status Call::admit_attribute(BytesView name, BytesView value) const {
       name == "KmsMasterKeyId" ? !value.empty() : name == "SqsManagedSseEnabled" && folded(value) == "true";
   if (encrypts) broker.warn_once("a client of SQS or SNS has asked for encryption, but nothing is encrypted on disk");
   if (name != "Policy" || value.empty()) return {};
-  boost::system::error_code error;
-  const json::value policy = json::parse(value, error);
-  const json::value* listed = policy.find_pointer("/Statement", error);
+  const json::object policy = parse_json_object(value).value_or(json::object());
+  const json::value* listed = policy.if_contains("Statement");
   const bool denies = listed != nullptr && (listed->is_array() ? std::ranges::any_of(listed->get_array(), denies_access)
                                                                : denies_access(*listed));
   if (denies && broker.context.logins != nullptr)
@@ -127,9 +127,7 @@ Task<Answer> Call::with_queue(Permission permission, UseQueue use) {
 
 Checked<Bytes> with_statement(BytesView policy, json::object empty_policy, BytesView label,
                               std::optional<json::object> statement) {
-  boost::system::error_code error;
-  json::value parsed = json::parse(policy, error);
-  json::object& document = parsed.is_object() ? parsed.as_object() : empty_policy;
+  json::object document = parse_json_object(policy).value_or(std::move(empty_policy));
   json::value& listed = document["Statement"];
   json::array statements = listed.is_array() ? listed.as_array() : json::array();
   if (listed.is_object()) statements.push_back(listed);

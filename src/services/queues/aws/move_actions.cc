@@ -3,6 +3,7 @@
 #include <boost/json.hpp>
 
 #include "engine/base/base64.h"
+#include "front/http/json_members.h"
 #include "services/queues/aws/call.h"
 #include "services/queues/aws/envelope.h"
 
@@ -244,13 +245,10 @@ Task<Answer> list_move_tasks(Call& call) {
 
 Task<Answer> cancel_move_task(Call& call) {
   Bytes decoded;
-  boost::system::error_code error;
-  const json::value handle = from_base64(call.parameters.text("TaskHandle").value_or(""), decoded)
-                                 ? json::parse(decoded, error)
-                                 : json::value();
-  if (!handle.is_object())
-    co_return fault("InvalidParameterValueException", "Value for parameter TaskHandle is invalid.");
-  const Parameters named(handle.get_object());
+  const bool is_base64 = from_base64(call.parameters.text("TaskHandle").value_or(""), decoded);
+  const auto handle = is_base64 ? parse_json_object(decoded) : std::nullopt;
+  if (!handle) co_return fault("InvalidParameterValueException", "Value for parameter TaskHandle is invalid.");
+  const Parameters named(*handle);
   CO_TRY(const auto source,
          co_await queue_in(call, named.text("sourceArn").value_or(""), "SourceArn", Permission::read));
   int64_t moved = 0;

@@ -31,13 +31,12 @@ Status set_subscription_attribute(FieldTable& arguments, BytesView name, BytesVi
     if (value != "MessageBody" && value != "MessageAttributes")
       return refuse(fmt::format("Invalid value [{}]. Please use either MessageBody or MessageAttributes", value));
   } else if (name == "FilterPolicy" || name == "RedrivePolicy" || name == "DeliveryPolicy") {
-    boost::system::error_code error;
-    const json::value document = value.empty() ? json::object() : json::parse(value, error);
-    if (!document.is_object()) return refuse("failed to parse JSON.");
-    const auto target = Parameters(document.get_object()).text("deadLetterTargetArn");
+    const auto document = value.empty() ? json::object() : parse_json_object(value);
+    if (!document) return refuse("failed to parse JSON.");
+    const auto target = Parameters(*document).text("deadLetterTargetArn");
     if (name == "RedrivePolicy" && !value.empty() && !name_in_arn("sqs", target.value_or("")))
       return refuse("deadLetterTargetArn is an invalid arn");
-    if (document.get_object().empty()) stored.clear();
+    if (document->empty()) stored.clear();
   } else {
     return fail(ErrorCode::invalid_argument, "AttributeName");
   }

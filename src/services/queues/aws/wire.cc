@@ -327,10 +327,9 @@ Checked<void> Request::decode(const HttpRequest& http) {
   if (const std::string* target = http.header("X-Amz-Target")) {
     form = Form::sqs_json;
     action = target->starts_with(target_prefix) ? target->substr(target_prefix.size()) : *target;
-    boost::system::error_code error;
-    json::value body = http.body.empty() ? json::object() : json::parse(http.body, error);
-    if (!body.is_object()) return fault("SerializationException", "The body is no JSON object.");
-    parameters = std::move(body.as_object());
+    auto body = http.body.empty() ? json::object() : parse_json_object(http.body);
+    if (!body) return fault("SerializationException", "The body is no JSON object.");
+    parameters = std::move(*body);
     return {};
   }
   TRY(json::object tree, query_tree(http));
