@@ -185,8 +185,7 @@ Task<Result<Buffers>> Broker::serve_login(Client& client, const RequestHeader& h
   if (answer) {
     response.auth.bytes = std::move(*answer);
   } else {
-    response.error = Error::sasl_authentication_failed;
-    response.error_message = answer.error().message;
+    set_error(response, Error::sasl_authentication_failed, answer.error().message);
   }
   co_return count_and_frame(context().traffic, client, header, response);
 }

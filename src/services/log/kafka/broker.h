@@ -101,4 +101,10 @@ inline ConfigSource source_of(const log::SettingValues& values, const log::Setti
 /// For errors of requests that change topics.
 Error error_of(const asterism::Error& error);
 
+/// Puts an error with its message into a response, or into a part of one.
+void set_error(auto& part, Error error, std::string message) {
+  part.error = error;
+  part.error_message = std::move(message);
+}
+
 }  // namespace asterism::kafka

@@ -39,14 +39,13 @@ Task<FindCoordinatorResponse> Broker::serve(Client& client, FindCoordinatorReque
     co_await slicer.after_item();
     auto& answered = response.coordinators.emplace_back();
     answered.key = key;
-    if (!is_transaction && request.kind != CoordinatorKind::group) {
-      answered.error = Error::invalid_request;
-      answered.error_message = "Only coordinators of consumer groups and of transactions are supported.";
-    } else if (!is_transaction && !client.may_in_group(Permission::describe, key)) {
+    if (!is_transaction && request.kind != CoordinatorKind::group)
+      set_error(answered, Error::invalid_request,
+                "Only coordinators of consumer groups and of transactions are supported.");
+    else if (!is_transaction && !client.may_in_group(Permission::describe, key))
       answered.error = Error::group_authorization_failed;
-    } else if (is_transaction && !client.may_transact(Permission::describe, key)) {
+    else if (is_transaction && !client.may_transact(Permission::describe, key))
       answered.error = Error::transactional_id_authorization_failed;
-    }
     if (answered.error != Error::none) continue;
     const NodeId found = co_await (is_transaction ? log_.transactions().find_coordinator(key, deadline)
                                                   : log_.find_coordinator(key, deadline));

@@ -118,30 +118,26 @@ void find_configs(PartitionedLog& log, const Client& client, DescribeConfigsResp
   }
   const NodeId self = log.context().self;
   if (answered.kind != ResourceKind::broker) {
-    answered.error = Error::invalid_request;
-    answered.error_message = "Settings are only supported for topics, groups and brokers.";
+    set_error(answered, Error::invalid_request, "Settings are only supported for topics, groups and brokers.");
   } else if (answered.name == std::to_string(self.value)) {
     for (const NodeInfo* node : log.context().member.cluster.nodes_and_joiners())
       if (node->id == self) answered.configs = broker_configs(log, *node);
   } else if (!answered.name.empty()) {  // no name: what clients have set for all brokers, which is nothing
-    answered.error = Error::invalid_request;
-    answered.error_message =
-        fmt::format("Unexpected broker id, expected {} or empty string, but received {}", self.value, answered.name);
+    set_error(
+        answered, Error::invalid_request,
+        fmt::format("Unexpected broker id, expected {} or empty string, but received {}", self.value, answered.name));
   }
 }
 
 /// The topic that `answered` names. Null, with the error filled in, where the client cannot change its settings.
 const log::Topic* find_alterable(PartitionedLog& log, const Client& client, AlterConfigsResponse::Resource& answered) {
   const log::Topic* topic = log.topics().find(answered.name);
-  if (answered.kind != ResourceKind::topic) {
-    answered.error = Error::invalid_request;
-    answered.error_message = only_topics;
-  } else if (!client.may(Permission::alter, answered.name)) {
+  if (answered.kind != ResourceKind::topic)
+    set_error(answered, Error::invalid_request, only_topics);
+  else if (!client.may(Permission::alter, answered.name))
     answered.error = Error::topic_authorization_failed;
-  } else if (topic == nullptr) {
-    answered.error = Error::unknown_topic_or_partition;
-    answered.error_message = fmt::format("there is no topic {}", answered.name);
-  }
+  else if (topic == nullptr)
+    set_error(answered, Error::unknown_topic_or_partition, fmt::format("there is no topic {}", answered.name));
   return answered.error == Error::none ? topic : nullptr;
 }
 
@@ -260,29 +256,24 @@ Task<Response> alter_topics(PartitionedLog& log, const Client& client, Request r
       if (!client.may_in_group(Permission::alter, asked.name)) {
         answered.error = Error::group_authorization_failed;
       } else if (const Status done = co_await alter_group(log, asked, request.validate_only); !done) {
-        answered.error =
-            done.error().code == ErrorCode::invalid_argument ? Error::invalid_config : error_of(done.error());
-        answered.error_message = done.error().message;
+        set_error(answered,
+                  done.error().code == ErrorCode::invalid_argument ? Error::invalid_config : error_of(done.error()),
+                  done.error().message);
       }
       continue;
     }
     const log::Topic* topic = find_alterable(log, client, answered);
     if (topic == nullptr) continue;
     const auto change = read_change(asked, topic->settings);
-    if (!change) {
-      answered.error = Error::invalid_config;
-      answered.error_message = change.error().message;
-    }
+    if (!change) set_error(answered, Error::invalid_config, change.error().message);
     if (!change || request.validate_only) continue;
     const Instant deadline = log.context().executor.now() + topic_timeout;
     const Bytes command = log::Topics::configure(asked.name, change->set, change->reset, change->replace);
     const Status done = co_await log.propose(command, deadline);
-    if (done) {
+    if (done)
       log.warn_of_ignored_settings(asked.name, change->set);
-      continue;
-    }
-    answered.error = error_of(done.error());
-    answered.error_message = done.error().message;
+    else
+      set_error(answered, error_of(done.error()), done.error().message);
   }
   co_return response;
 }
@@ -345,12 +336,10 @@ Task<IncrementalAlterConfigsResponse> Broker::serve(Client& client, IncrementalA
     auto& answered = of_brokers.emplace_back();
     answered.kind = asked.kind;
     answered.name = asked.name;
-    if (!client.may_on_cluster(Permission::alter)) {
+    if (!client.may_on_cluster(Permission::alter))
       answered.error = Error::cluster_authorization_failed;
-    } else if (const Status done = co_await alter_throttles(log_, asked, request.validate_only); !done) {
-      answered.error = error_of(done.error());
-      answered.error_message = done.error().message;
-    }
+    else if (const Status done = co_await alter_throttles(log_, asked, request.validate_only); !done)
+      set_error(answered, error_of(done.error()), done.error().message);
   }
   std::erase_if(request.resources, [](const auto& asked) { return asked.kind == ResourceKind::broker; });
   auto response = co_await alter_topics<IncrementalAlterConfigsResponse>(log_, client, std::move(request));

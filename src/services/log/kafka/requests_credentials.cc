@@ -38,12 +38,12 @@ class CredentialChange {
     if (!hash) return;
     const Bytes &salt = upsertion.salt.bytes, &salted = upsertion.salted_password.bytes;
     if (upsertion.iterations < scram_iterations_min || upsertion.iterations > scram_iterations_max)
-      return refuse(Error::unacceptable_credential,
-                    fmt::format("The iterations must be from {} to {}", scram_iterations_min, scram_iterations_max));
+      return set_error(answer, Error::unacceptable_credential,
+                       fmt::format("The iterations must be from {} to {}", scram_iterations_min, scram_iterations_max));
     if (salt.empty() || salt.size() > scram_salt_bytes_max || salted.size() != digest_bytes(*hash))
-      return refuse(Error::unacceptable_credential,
-                    fmt::format("The salt has 1 to {} bytes, and the salted password {}", scram_salt_bytes_max,
-                                digest_bytes(*hash)));
+      return set_error(answer, Error::unacceptable_credential,
+                       fmt::format("The salt has 1 to {} bytes, and the salted password {}", scram_salt_bytes_max,
+                                   digest_bytes(*hash)));
     set.push_back(verifier_from_salted(salted, salt, static_cast<uint32_t>(upsertion.iterations), *hash));
   }
 
@@ -57,17 +57,12 @@ class CredentialChange {
     answer.name = name;
     const auto hash = hash_of(mechanism);
     if (const Status named = check_user_name(name); !named)
-      refuse(Error::unacceptable_credential, named.error().message);
+      set_error(answer, Error::unacceptable_credential, named.error().message);
     else if (!hash)
-      refuse(Error::unsupported_sasl_mechanism, "Unknown SCRAM mechanism");
+      set_error(answer, Error::unsupported_sasl_mechanism, "Unknown SCRAM mechanism");
     else if (!claimed_.insert(*hash).second)
-      refuse(Error::duplicate_resource, "A user credential cannot be altered twice in the same request");
+      set_error(answer, Error::duplicate_resource, "A user credential cannot be altered twice in the same request");
     return answer.error == Error::none ? hash : std::nullopt;
-  }
-
-  void refuse(Error error, std::string message) {
-    answer.error = error;
-    answer.error_message = std::move(message);
   }
 
   std::set<ScramHash> claimed_;
@@ -112,8 +107,8 @@ Task<DescribeUserScramCredentialsResponse> Broker::serve(Client& client, Describ
                                                          int16_t) {
   DescribeUserScramCredentialsResponse response;
   if (!client.may_on_cluster(Permission::describe) && !client.may_on(Permission::describe, role_resources)) {
-    response.error = Error::cluster_authorization_failed;
-    response.error_message = "Listing credentials takes DESCRIBE on all brokers or on all roles";
+    set_error(response, Error::cluster_authorization_failed,
+              "Listing credentials takes DESCRIBE on all brokers or on all roles");
     co_return response;
   }
   const AccessState& access = context().access;
@@ -123,8 +118,8 @@ Task<DescribeUserScramCredentialsResponse> Broker::serve(Client& client, Describ
     co_return response;
   }
   if (request.users->size() > AccessState::roles_max) {
-    response.error = Error::invalid_request;
-    response.error_message = fmt::format("A request names at most {} users", AccessState::roles_max);
+    set_error(response, Error::invalid_request,
+              fmt::format("A request names at most {} users", AccessState::roles_max));
     co_return response;
   }
   co_await drop_repeats(*request.users, &DescribeUserScramCredentialsRequest::User::name);

@@ -296,8 +296,8 @@ bool show_as_classic_group(log::GroupDescription found, DescribeGroupsResponse::
 bool show_as_consumer_group(log::GroupDescription found, ConsumerGroupDescribeResponse::Group& group) {
   if (found.error != LogError::none) return false;
   if (!found.epoch || found.is_share) {
-    group.error = Error::group_id_not_found;  // clients then ask DescribeGroups
-    group.error_message = "The group does not exist, or is a classic group or a share group.";
+    // Clients then ask DescribeGroups.
+    set_error(group, Error::group_id_not_found, "The group does not exist, or is a classic group or a share group.");
     return false;
   }
   group.state = found.state;
@@ -310,8 +310,7 @@ bool show_as_consumer_group(log::GroupDescription found, ConsumerGroupDescribeRe
 bool show_as_share_group(log::GroupDescription found, ShareGroupDescribeResponse::Group& group) {
   if (found.error != LogError::none) return false;
   if (!found.is_share) {
-    group.error = Error::group_id_not_found;
-    group.error_message = "The group does not exist, or is a consumer group.";
+    set_error(group, Error::group_id_not_found, "The group does not exist, or is a consumer group.");
     return false;
   }
   group.state = found.state;

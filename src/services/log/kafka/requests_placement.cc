@@ -71,8 +71,7 @@ Task<void> await_election(PartitionedLog& log, std::string_view topic, Partition
       co_await sleep_for(election_poll);
       continue;
     }
-    outcome.error = Error::preferred_leader_not_available;
-    outcome.error_message = "The preferred replica has not caught up yet.";
+    set_error(outcome, Error::preferred_leader_not_available, "The preferred replica has not caught up yet.");
   }
 }
 

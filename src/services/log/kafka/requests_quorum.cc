@@ -59,8 +59,7 @@ Task<DescribeQuorumResponse> Broker::serve(Client& client, DescribeQuorumRequest
   if (response.error != Error::none) co_return response;
   Result<DescribeQuorumResponse::Partition> partition = co_await ask_quorum(context());
   if (!partition) {
-    response.error = error_of(partition.error());
-    response.error_message = partition.error().message;
+    set_error(response, error_of(partition.error()), partition.error().message);
     co_return response;
   }
   for (const auto& voter : partition->voters) {

@@ -159,8 +159,8 @@ class ShareRound {
     const auto prepared = co_await led.share->prepare(*led.partition, deadline);
     if (prepared || prepared.error() != log::LogError::offset_rejected) co_return;
     ShareFetchResponse::Partition& answer = parts_[led.place].answer;
-    answer.error = Error::policy_violation;
-    answer.error_message = "The share group or its coordinator has no room for a further partition.";
+    set_error(answer, Error::policy_violation,
+              "The share group or its coordinator has no room for a further partition.");
   }
 
   Task<void> store(Part& part, Instant deadline) {

@@ -199,8 +199,8 @@ Task<MetadataResponse> Broker::serve(Client& client, MetadataRequest request, in
 Task<DescribeClusterResponse> Broker::serve(Client& client, DescribeClusterRequest request, int16_t) {
   DescribeClusterResponse response;
   if (request.endpoint_type != response.endpoint_type) {
-    response.error = Error::mismatched_endpoint_type;
-    response.error_message = "Endpoints of controllers are not supported: connect to the brokers.";
+    set_error(response, Error::mismatched_endpoint_type,
+              "Endpoints of controllers are not supported: connect to the brokers.");
     co_return response;
   }
   if (request.include_cluster_authorized_operations)
@@ -239,8 +239,7 @@ Task<CreateTopicsResponse> Broker::serve(Client& client, CreateTopicsRequest req
       continue;
     }
     if (const Status assigned = take_assignments(log_.topics(), asked, wanted); !assigned) {
-      answered.error = assignment_error(assigned.error());
-      answered.error_message = assigned.error().message;
+      set_error(answered, assignment_error(assigned.error()), assigned.error().message);
       continue;
     }
     if (log_.topics().find(asked.name) != nullptr)
@@ -250,8 +249,7 @@ Task<CreateTopicsResponse> Broker::serve(Client& client, CreateTopicsRequest req
     else
       made = co_await log_.create(std::move(wanted), deadline);
     if (!made) {
-      answered.error = creation_error(asked, made.error());
-      answered.error_message = made.error().message;
+      set_error(answered, creation_error(asked, made.error()), made.error().message);
       continue;
     }
     if (*made == nullptr) continue;
@@ -288,9 +286,7 @@ Task<DeleteTopicsResponse> Broker::serve(Client& client, DeleteTopicsRequest req
       continue;
     }
     const Status dropped = co_await log_.drop(topic->name, context().executor.now() + topic_timeout);
-    if (dropped) continue;
-    answered.error = error_of(dropped.error());
-    answered.error_message = dropped.error().message;
+    if (!dropped) set_error(answered, error_of(dropped.error()), dropped.error().message);
   }
   co_return response;
 }
@@ -321,9 +317,9 @@ Task<CreatePartitionsResponse> Broker::serve(Client& client, CreatePartitionsReq
       done = co_await log_.propose(log::Topics::extend(asked.name, static_cast<uint32_t>(asked.count),
                                                        context().member.down_for_placement(), *lists),
                                    deadline);
-    if (done) continue;
-    answered.error = asked.assignments ? assignment_error(done.error()) : error_of(done.error());
-    answered.error_message = done.error().message;
+    if (!done)
+      set_error(answered, asked.assignments ? assignment_error(done.error()) : error_of(done.error()),
+                done.error().message);
   }
   co_return response;
 }
