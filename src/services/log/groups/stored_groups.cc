@@ -74,19 +74,9 @@ StoredGroups::Held without(StoredGroups::Held held, const std::set<StoredGroups:
   return held;
 }
 
-Bytes encode_stored(auto& record) {
-  Bytes bytes;
-  kafka::Encoder(bytes, 0, true, kafka::any_length)(record);
-  return bytes;
-}
-
 template <class Record>
 Result<Record> decode_stored(BytesView bytes) {
-  kafka::Decoder in(bytes, 0, true, kafka::any_length);
-  Record record;
-  in(record);
-  if (!in.complete()) return fail(ErrorCode::corrupt, "a malformed record of a consumer group");
-  return record;
+  return kafka::decode_flexible<Record>(bytes, "a malformed record of a consumer group");
 }
 
 template <class Record>
@@ -127,11 +117,7 @@ size_t GroupChange::bytes() const {
   return bytes;
 }
 
-Bytes GroupChange::encode() {
-  Bytes bytes(1, static_cast<char>(format_version));
-  kafka::Encoder(bytes, 0, true, kafka::any_length)(*this);
-  return bytes;
-}
+Bytes GroupChange::encode() { return static_cast<char>(format_version) + kafka::encode_flexible(*this); }
 
 // Changes.
 
@@ -170,7 +156,7 @@ Status StoredGroups::apply(GroupChange change) {
     TRY_STATUS(remove(group));
     return resize(before, {});
   }
-  TRY_STATUS(map_.write(group_key(group.id), encode_stored(group)));
+  TRY_STATUS(map_.write(group_key(group.id), kafka::encode_flexible(group)));
   return resize(before, group.sizes);
 }
 
@@ -183,7 +169,7 @@ Status StoredGroups::set_generation(Group& group, Generation generation) {
   group.generation = std::move(generation);
   group.has_members = !members.empty();
   if (members.empty()) return map_.write(members_key(group.id), std::nullopt);
-  return map_.write(members_key(group.id), encode_stored(members));
+  return map_.write(members_key(group.id), kafka::encode_flexible(members));
 }
 
 Status StoredGroups::set_assigned(Group& group, AssignedChange change) {
@@ -192,12 +178,13 @@ Status StoredGroups::set_assigned(Group& group, AssignedChange change) {
   group.generation.number = change.epoch;
   group.generation.protocol = std::move(change.assignor);
   for (const std::string& id : change.removed) TRY_STATUS(set_member(group, id, std::nullopt));
-  for (AssignedMember& member : change.members) TRY_STATUS(set_member(group, member.profile.id, encode_stored(member)));
+  for (AssignedMember& member : change.members)
+    TRY_STATUS(set_member(group, member.profile.id, kafka::encode_flexible(member)));
   const bool had_members = std::exchange(group.has_members, group.assigned_members > 0);
   if (had_members == group.has_members) return {};
   if (had_members) return map_.write(members_key(group.id), std::nullopt);
   std::vector<Generation::Member> none;
-  return map_.write(members_key(group.id), encode_stored(none));
+  return map_.write(members_key(group.id), kafka::encode_flexible(none));
 }
 
 /// Without a record it removes the member.
@@ -234,7 +221,7 @@ Status StoredGroups::set_offset(Group& group, GroupOffset offset) {
   if (!group.is_share()) watcher_(group.id, {offset.topic, offset.partition});
   if (deletes) return map_.write(std::move(key), std::nullopt);
   group.sizes.offset_bytes += static_cast<int64_t>(offset.bytes());
-  return map_.write(std::move(key), encode_stored(offset));
+  return map_.write(std::move(key), kafka::encode_flexible(offset));
 }
 
 /// Outside a transaction. They are later than those that transactions hold, which must not replace them.
@@ -269,7 +256,7 @@ Status StoredGroups::replace_held(Group& group, const Held& before, Held after) 
   for (const GroupOffset& offset : before.offsets) group.sizes.offset_bytes -= static_cast<int64_t>(offset.bytes());
   for (const GroupOffset& offset : after.offsets) group.sizes.offset_bytes += static_cast<int64_t>(offset.bytes());
   if (before.offsets.empty()) ++group.transactions;
-  if (!after.offsets.empty()) return map_.write(held_key(group.id, after.producer), encode_stored(after));
+  if (!after.offsets.empty()) return map_.write(held_key(group.id, after.producer), kafka::encode_flexible(after));
   --group.transactions;
   return map_.write(held_key(group.id, after.producer), std::nullopt);
 }
@@ -298,7 +285,7 @@ Status StoredGroups::resize(Sizes before, Sizes after) {
   all.group_bytes += after.group_bytes - before.group_bytes;
   all.offset_bytes += after.offset_bytes - before.offset_bytes;
   if (all.group_bytes == 0) return map_.write(Bytes(sizes_key), std::nullopt);
-  return map_.write(Bytes(sizes_key), encode_stored(all));
+  return map_.write(Bytes(sizes_key), kafka::encode_flexible(all));
 }
 
 // Reads.

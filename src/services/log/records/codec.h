@@ -240,4 +240,21 @@ constexpr bool decodes(const Io&) {
   return std::is_same_v<Io, Decoder>;
 }
 
+/// The flexible encoding with texts of any length, in which nodes store their own records and send them to each other.
+Bytes encode_flexible(auto& record, int16_t version = 0) {
+  Bytes bytes;
+  Encoder(bytes, version, true, any_length)(record);
+  return bytes;
+}
+
+/// Errors: corrupt, with the message `if_malformed`.
+template <class Record>
+Result<Record> decode_flexible(BytesView bytes, std::string_view if_malformed, int16_t version = 0) {
+  Decoder in(bytes, version, true, any_length);
+  Record record;
+  in(record);
+  if (!in.complete()) return fail(ErrorCode::corrupt, "{}", if_malformed);
+  return record;
+}
+
 }  // namespace asterism::kafka

@@ -42,18 +42,15 @@ Bytes encode_commit(const std::string& group_id, bool is_share, const TopicOffse
   saved.topics.push_back({.name = topic.name, .partitions = {}});
   for (const PartitionOffset& each : topic.partitions)
     saved.topics.back().partitions.push_back({.index = each.index, .offset = each.offset, .metadata = each.metadata});
-  Bytes bytes;
-  kafka::Encoder(bytes, saved_commit_version, true, kafka::any_length)(saved);
-  return bytes;
+  return kafka::encode_flexible(saved, saved_commit_version);
 }
 
 }  // namespace
 
 Result<CommitRequest> decode_saved_commit(BytesView bytes) {
-  SavedCommit saved;
-  kafka::Decoder in(bytes, saved_commit_version, true, kafka::any_length);
-  in(saved);
-  if (!in.complete()) return fail(ErrorCode::corrupt, "the offsets of a consumer group in the backup are malformed");
+  TRY(SavedCommit saved,
+      kafka::decode_flexible<SavedCommit>(bytes, "the offsets of a consumer group in the backup are malformed",
+                                          saved_commit_version));
   CommitRequest request{std::move(saved.by), {}};
   request.is_share = saved.is_share;
   for (const SavedCommit::Topic& topic : saved.topics) {

@@ -10,20 +10,7 @@ namespace {
 /// answered by the partition's start and end as varints.
 constexpr RpcMethod coordinator_share_exchange = 215, partition_bounds = 216;
 
-Bytes encode_exchanged(auto& message) {
-  Bytes bytes;
-  kafka::Encoder(bytes, 0, true, kafka::any_length)(message);
-  return bytes;
-}
-
-template <class Message>
-Result<Message> decode_exchanged(BytesView bytes) {
-  kafka::Decoder in(bytes, 0, true, kafka::any_length);
-  Message message;
-  in(message);
-  if (!in.complete()) return fail(ErrorCode::corrupt, "a malformed state of a share partition");
-  return message;
-}
+constexpr std::string_view malformed_exchange = "a malformed state of a share partition";
 
 }  // namespace
 
@@ -39,11 +26,12 @@ ShareStore::ShareStore(PartitionedLog& log) : log_(log) {
 }
 
 Task<Answer<GroupOffset>> ShareStore::exchange(ShareExchange request, Instant deadline) {
-  const auto answer = co_await log_.call_leader(log_.coordinating(request.group), coordinator_share_exchange,
-                                                encode_exchanged(request), PartitionedLog::Repeat::always, deadline);
+  const auto answer =
+      co_await log_.call_leader(log_.coordinating(request.group), coordinator_share_exchange,
+                                kafka::encode_flexible(request), PartitionedLog::Repeat::always, deadline);
   if (!answer && answer.error().code == ErrorCode::too_large) co_return refuse(LogError::offset_rejected);
   if (!answer) co_return refuse(LogError::timed_out);
-  Result<GroupOffset> stored = decode_exchanged<GroupOffset>(*answer);
+  Result<GroupOffset> stored = kafka::decode_flexible<GroupOffset>(*answer, malformed_exchange);
   if (!stored) co_return refuse(LogError::timed_out);
   co_return std::move(*stored);
 }
@@ -53,9 +41,9 @@ Task<Result<Bytes>> ShareStore::serve_exchange(RpcRequest request) {
   ByteReader in(request.payload);
   const std::shared_ptr<Coordinator> coordinator = log_.coordinator(ShardId{in.varint()});
   if (!coordinator) co_return fail(elsewhere);
-  CO_TRY(ShareExchange asked, decode_exchanged<ShareExchange>(in.rest()));
+  CO_TRY(ShareExchange asked, kafka::decode_flexible<ShareExchange>(in.rest(), malformed_exchange));
   Answer<GroupOffset> stored = co_await coordinator->exchange_share(std::move(asked));
-  if (stored) co_return encode_exchanged(*stored);
+  if (stored) co_return kafka::encode_flexible(*stored);
   if (stored.error() == LogError::offset_rejected) co_return fail(ErrorCode::too_large, "the share group is full");
   co_return fail(elsewhere);
 }

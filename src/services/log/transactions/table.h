@@ -16,20 +16,14 @@ inline constexpr char version = 1;
 
 template <class Message>
 Bytes encode(Message message) {
-  Bytes bytes(1, version);
-  kafka::Encoder(bytes, 0, true, kafka::any_length)(message);
-  return bytes;
+  return version + kafka::encode_flexible(message);
 }
 
 /// Errors: corrupt.
 template <class Message>
 Result<Message> decode(BytesView bytes) {
   if (!bytes.starts_with(version)) return fail(ErrorCode::corrupt, "a transaction's record is of another version");
-  kafka::Decoder in(bytes.substr(1), 0, true, kafka::any_length);
-  Message message;
-  in(message);
-  if (!in.complete()) return fail(ErrorCode::corrupt, "a transaction's record is malformed");
-  return message;
+  return kafka::decode_flexible<Message>(bytes.substr(1), "a transaction's record is malformed");
 }
 
 }  // namespace transaction_format
