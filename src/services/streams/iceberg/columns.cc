@@ -102,8 +102,8 @@ std::optional<Value> value_where_absent(const Column& column, const json::object
 
 std::map<int64_t, const json::object*> fields_by_id(const Metadata& metadata) {
   std::map<int64_t, const json::object*> fields;
-  for (const json::object* field : objects_member(current_schema(metadata), "fields"))
-    fields.emplace(integer_member(*field, "id"), field);
+  for (const json::object& field : objects_in(current_schema(metadata), "fields"))
+    fields.emplace(integer_member(field, "id"), &field);
   return fields;
 }
 
@@ -188,10 +188,10 @@ SqlResult<json::array> updates_for_options(const Relation& table, const std::vec
 bool follow_schema(const Metadata& metadata, proto::Definition& table) {
   const std::vector<FieldColumn> before = field_columns_of(table);
   std::vector<FieldColumn> after;
-  for (const json::object* field : objects_member(current_schema(metadata), "fields")) {
-    const std::optional<Column> column = column_of_field(*field);
+  for (const json::object& field : objects_in(current_schema(metadata), "fields")) {
+    const std::optional<Column> column = column_of_field(field);
     if (!column) continue;
-    after.push_back({.column = *column, .id = static_cast<int32_t>(integer_member(*field, "id"))});
+    after.push_back({.column = *column, .id = static_cast<int32_t>(integer_member(field, "id"))});
     const auto known = std::ranges::find(before, after.back().id, &FieldColumn::id);
     if (known == before.end() || is_array(known->column.type) != is_array(column->type) ||
         scalar_type_name(known->column) != scalar_type_name(*column))
@@ -229,11 +229,10 @@ bool has_current_schema(const Metadata& metadata, const Entry& table) {
 
 std::vector<std::string> lacking_columns(const Metadata& metadata) {
   std::vector<std::string> lacking;
-  for (const json::object* field : objects_member(current_schema(metadata), "fields")) {
-    if (column_of_field(*field)) continue;
-    const std::string type =
-        exact_text_member(*field, "type") + exact_text_member(object_member(*field, "type"), "type");
-    lacking.push_back(fmt::format("{} ({})", exact_text_member(*field, "name"), type));
+  for (const json::object& field : objects_in(current_schema(metadata), "fields")) {
+    if (column_of_field(field)) continue;
+    const std::string type = exact_text_member(field, "type") + exact_text_member(object_member(field, "type"), "type");
+    lacking.push_back(fmt::format("{} ({})", exact_text_member(field, "name"), type));
     std::erase(lacking.back(), '\0');
   }
   return lacking;
@@ -243,21 +242,21 @@ SqlStatus check_writable(const Metadata& metadata) {
   const auto refuse = [](std::string_view what) {
     return sql_error(sqlstate::feature_not_supported, "SQL only reads an Iceberg table with {}", what);
   };
-  for (const json::object* spec : objects_member(metadata, "partition-specs"))
-    if (!array_member(*spec, "fields").empty()) return refuse("a partition spec");
+  for (const json::object& spec : objects_in(metadata, "partition-specs"))
+    if (!array_member(spec, "fields").empty()) return refuse("a partition spec");
   if (!property(metadata, encryption_property).empty()) return refuse("encryption");
   if (const std::vector<std::string> lacking = lacking_columns(metadata); !lacking.empty())
     return refuse("the column " + lacking.front());
-  for (const json::object* field : objects_member(current_schema(metadata), "fields")) {
-    const json::object& list = object_member(*field, "type");
+  for (const json::object& field : objects_in(current_schema(metadata), "fields")) {
+    const json::object& list = object_member(field, "type");
     if (flag_member(list, "element-required")) return refuse("a list of required elements");
-    if (exact_text_member(*field, "type").starts_with("fixed") ||
+    if (exact_text_member(field, "type").starts_with("fixed") ||
         exact_text_member(list, "element").starts_with("fixed"))
       return refuse("a column of the type fixed");
-    const Column column = *column_of_field(*field);
-    for (const std::string_view member : extra_members(*field)) {
+    const Column column = *column_of_field(field);
+    for (const std::string_view member : extra_members(field)) {
       // A scan yields the initial default, so a rewrite stores it in the new file.
-      if (member == initial_default_member && value_where_absent(column, *field)) continue;
+      if (member == initial_default_member && value_where_absent(column, field)) continue;
       const std::string_view remedy = member == "write-default"
                                           ? "remove it, in pyiceberg by update_schema(allow_incompatible_changes=True)"
                                             ".set_default_value(column, None)"
@@ -276,8 +275,8 @@ size_t place_of_file(const Entry& table) {
 
 std::vector<parquet::wire::Column> columns_to_write(const Entry& table, const Metadata& metadata) {
   std::map<int64_t, int64_t> element_ids;
-  for (const json::object* field : objects_member(current_schema(metadata), "fields"))
-    element_ids[integer_member(*field, "id")] = integer_member(object_member(*field, "type"), "element-id");
+  for (const json::object& field : objects_in(current_schema(metadata), "fields"))
+    element_ids[integer_member(field, "id")] = integer_member(object_member(field, "type"), "element-id");
   std::vector<parquet::wire::Column> columns;
   for (const int32_t id : table.definition.source().field_ids()) {
     columns.push_back(parquet::to_wire(stored_column(table.relation->columns[columns.size()])));

@@ -23,8 +23,8 @@ struct SequencedFile {
 std::vector<int64_t> identity_fields(const Metadata& metadata, int64_t spec_id) {
   std::vector<int64_t> ids;
   if (const json::object* spec = item_with(metadata, "partition-specs", "spec-id", spec_id))
-    for (const json::object* field : objects_member(*spec, "fields"))
-      if (exact_text_member(*field, "transform") == "identity") ids.push_back(integer_member(*field, "source-id"));
+    for (const json::object& field : objects_in(*spec, "fields"))
+      if (exact_text_member(field, "transform") == "identity") ids.push_back(integer_member(field, "source-id"));
   return ids;
 }
 

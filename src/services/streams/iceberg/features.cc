@@ -32,8 +32,8 @@ void add_nested_fields(const json::object& type, int64_t parent, NestedFields& f
     fields.emplace(id, std::move(field));
     if (!nested.empty()) add_nested_fields(nested, id, fields);
   };
-  for (const json::object* field : objects_member(type, "fields"))
-    add(*field, "id", "type", {.name = exact_text_member(*field, "name"), .type = "", .members = field});
+  for (const json::object& field : objects_in(type, "fields"))
+    add(field, "id", "type", {.name = exact_text_member(field, "name"), .type = "", .members = &field});
   for (const std::string part : {"element", "key", "value"})
     if (type.contains(part)) add(type, part + "-id", part, {.name = part, .type = ""});
 }
@@ -147,13 +147,13 @@ SqlStatus check_change(const Metadata* before, const Metadata& after) {
   const bool has_rows = before != nullptr && keeps_earlier_rows(*before, after);
   std::map<int64_t, const json::object*> stored;
   if (before != nullptr)
-    for (const json::object* schema : objects_member(*before, "schemas"))
-      stored.emplace(integer_member(*schema, "schema-id"), schema);
-  for (const json::object* schema : objects_member(after, "schemas")) {
+    for (const json::object& schema : objects_in(*before, "schemas"))
+      stored.emplace(integer_member(schema, "schema-id"), &schema);
+  for (const json::object& schema : objects_in(after, "schemas")) {
     // A table may return to an earlier schema. A scan fails for a file that does not fit it.
-    const auto same = stored.find(integer_member(*schema, "schema-id"));
-    if (same != stored.end() && *same->second == *schema) continue;
-    for (const auto& [id, field] : nested_fields(*schema)) {
+    const auto same = stored.find(integer_member(schema, "schema-id"));
+    if (same != stored.end() && *same->second == schema) continue;
+    for (const auto& [id, field] : nested_fields(schema)) {
       const NestedField* known = current.contains(id) ? &current.at(id) : nullptr;
       TRY_STATUS(check_field_features(field, known));
       if (has_rows) TRY_STATUS(check_field_fits_rows(field, current, known));

@@ -119,11 +119,11 @@ SqlResult<ManifestEntry> entry_of_record(const json::object& record) {
     return malformed_entry();
   if (!check_text(entry.file.location) || !check_text(entry.file.format)) return malformed_entry();
   for (const auto& map : count_maps)
-    for (const json::object* pair : objects_member(stored, map.name))
-      entry.file.ranges[integer_member(*pair, "key")].*map.part = count_member(*pair, "value");
+    for (const json::object& pair : objects_in(stored, map.name))
+      entry.file.ranges[integer_member(pair, "key")].*map.part = count_member(pair, "value");
   for (const auto& map : bound_maps)
-    for (const json::object* pair : objects_member(stored, map.name))
-      entry.file.ranges[integer_member(*pair, "key")].*map.part = bytes_member(*pair, "value");
+    for (const json::object& pair : objects_in(stored, map.name))
+      entry.file.ranges[integer_member(pair, "key")].*map.part = bytes_member(pair, "value");
   return entry;
 }
 

@@ -75,8 +75,8 @@ SqlStatus renumber_id(const NewIds& ids, json::value& id) {
 /// The fields of a partition spec or of a sort order.
 SqlResult<json::array> renumbered_fields(const NewIds& ids, const json::object& holder) {
   json::array fields;
-  for (const json::object* each : objects_member(holder, "fields")) {
-    json::object field = *each;
+  for (const json::object& each : objects_in(holder, "fields")) {
+    json::object field = each;
     TRY_STATUS(renumber_id(ids, field["source-id"]));
     fields.push_back(std::move(field));
   }
@@ -97,16 +97,9 @@ SqlResult<std::string> path_within(std::string_view folder, std::string_view loc
                    location_of(folder));
 }
 
-std::vector<const json::object*> objects_member(const json::object& object, std::string_view name) {
-  std::vector<const json::object*> objects;
-  for (const json::value& item : array_member(object, name))
-    if (item.is_object()) objects.push_back(&item.get_object());
-  return objects;
-}
-
 const json::object* item_with(const json::object& object, std::string_view array, std::string_view key, int64_t id) {
-  for (const json::object* item : objects_member(object, array))
-    if (integer_member(*item, key) == id) return item;
+  for (const json::object& item : objects_in(object, array))
+    if (integer_member(item, key) == id) return &item;
   return nullptr;
 }
 
@@ -229,8 +222,8 @@ std::vector<std::string> note_earlier_version(const Version& base, int64_t now_m
 
 bool has_earlier_version(const Metadata& metadata, const Version& earlier) {
   const std::string location = location_of(earlier.path());
-  return std::ranges::any_of(objects_member(metadata, "metadata-log"), [&](const json::object* each) {
-    return exact_text_member(*each, "metadata-file") == location;
+  return std::ranges::any_of(objects_in(metadata, "metadata-log"), [&](const json::object& each) {
+    return exact_text_member(each, "metadata-file") == location;
   });
 }
 

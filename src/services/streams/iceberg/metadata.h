@@ -36,8 +36,6 @@ std::string location_of(std::string_view path);
 /// The inverse of location_of(), for a location below `folder`. Errors: feature_not_supported.
 SqlResult<std::string> path_within(std::string_view folder, std::string_view location);
 
-/// Returns the items of the array member `name` that are objects.
-std::vector<const json::object*> objects_member(const json::object& object, std::string_view name);
 /// The item of an array whose member `key` is `id`. Null if there is none.
 const json::object* item_with(const json::object& object, std::string_view array, std::string_view key, int64_t id);
 /// These two return the member for editing. They create it if it is missing, and replace it if it has another type.

@@ -168,19 +168,19 @@ std::set<int64_t> expired_snapshots(const Metadata& metadata, int64_t now_ms) {
   }
   // A query that has begun just before that time still reads the snapshot.
   std::map<int64_t, int64_t> replaced_at_ms;
-  const std::vector<const json::object*> log = objects_member(metadata, "snapshot-log");
+  const JsonObjects log = objects_in(metadata, "snapshot-log");
   for (size_t place = 1; place < log.size(); ++place)
-    replaced_at_ms[integer_member(*log[place - 1], "snapshot-id")] = integer_member(*log[place], "timestamp-ms");
+    replaced_at_ms[integer_member(log[place - 1], "snapshot-id")] = integer_member(log[place], "timestamp-ms");
 
   const std::optional<int64_t> chosen_age_ms = number_in(property(metadata, "history.expire.max-snapshot-age-ms"));
   const int64_t kept = number_in(property(metadata, "history.expire.min-snapshots-to-keep")).value_or(1);
-  const std::vector<const json::object*> snapshots = objects_member(metadata, "snapshots");
+  const JsonObjects snapshots = objects_in(metadata, "snapshots");
   std::set<int64_t> expired;
   int64_t newer = std::ssize(snapshots);
-  for (const json::object* snapshot : snapshots) {
-    const int64_t id = integer_member(*snapshot, "snapshot-id");
+  for (const json::object& snapshot : snapshots) {
+    const int64_t id = integer_member(snapshot, "snapshot-id");
     const int64_t since_ms =
-        replaced_at_ms.contains(id) ? replaced_at_ms.at(id) : integer_member(*snapshot, "timestamp-ms");
+        replaced_at_ms.contains(id) ? replaced_at_ms.at(id) : integer_member(snapshot, "timestamp-ms");
     --newer;
     const int64_t age_ms = chosen_age_ms.value_or(newer >= uncrowded_snapshots_max ? crowded_age_ms : usual_age_ms);
     const bool is_old = since_ms <= now_ms - age_ms || newer >= snapshots_max;

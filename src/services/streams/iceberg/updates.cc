@@ -134,17 +134,17 @@ class MetadataEditor {
 
   int64_t next_id(const NumberedList& list) const {
     int64_t next = 0;
-    for (const json::object* item : objects_member(metadata_, list.array))
-      next = std::max(next, int64_t{static_cast<int32_t>(integer_member(*item, list.key))} + 1);
+    for (const json::object& item : objects_in(metadata_, list.array))
+      next = std::max(next, int64_t{static_cast<int32_t>(integer_member(item, list.key))} + 1);
     return next;
   }
 
   /// An item that the list has already keeps its id.
   void add_numbered(const NumberedList& list, json::object item, int64_t id) {
-    for (const json::object* known : objects_member(metadata_, list.array)) {
-      if (array_member(*known, "fields") != array_member(item, "fields")) continue;
-      if (integers_member(*known, "identifier-field-ids") != integers_member(item, "identifier-field-ids")) continue;
-      last_added_[list.array] = integer_member(*known, list.key);
+    for (const json::object& known : objects_in(metadata_, list.array)) {
+      if (array_member(known, "fields") != array_member(item, "fields")) continue;
+      if (integers_member(known, "identifier-field-ids") != integers_member(item, "identifier-field-ids")) continue;
+      last_added_[list.array] = integer_member(known, list.key);
       return;
     }
     item[list.key] = id;
@@ -162,9 +162,9 @@ class MetadataEditor {
   }
 
   SqlStatus add_spec(const json::object& spec) {
-    for (const json::object* field : objects_member(spec, "fields")) {
-      if (integer_member(*field, "field-id") <= 0) return invalid_update("a field of a partition spec has no id");
-      raise("last-partition-id", integer_member(*field, "field-id"));
+    for (const json::object& field : objects_in(spec, "fields")) {
+      if (integer_member(field, "field-id") <= 0) return invalid_update("a field of a partition spec has no id");
+      raise("last-partition-id", integer_member(field, "field-id"));
     }
     add_numbered(spec_list, spec, next_id(spec_list));
     return {};
@@ -182,8 +182,8 @@ class MetadataEditor {
   void remove_items(std::string_view array, std::string_view key, const std::set<int64_t>& ids) {
     if (!metadata_.contains(array)) return;
     json::array kept;
-    for (const json::object* item : objects_member(metadata_, array))
-      if (!ids.contains(integer_member(*item, key))) kept.push_back(*item);
+    for (const json::object& item : objects_in(metadata_, array))
+      if (!ids.contains(integer_member(item, key))) kept.push_back(item);
     metadata_[array] = std::move(kept);
   }
 
@@ -215,8 +215,8 @@ class MetadataEditor {
     metadata_["current-snapshot-id"] = id;
     // Readers refuse a log whose times fall, and writers' clocks differ.
     int64_t time_ms = added_snapshots_.contains(id) ? added_snapshots_.at(id) : now_ms_;
-    for (const json::object* earlier : objects_member(metadata_, "snapshot-log"))
-      time_ms = std::max(time_ms, integer_member(*earlier, "timestamp-ms"));
+    for (const json::object& earlier : objects_in(metadata_, "snapshot-log"))
+      time_ms = std::max(time_ms, integer_member(earlier, "timestamp-ms"));
     array_to_edit(metadata_, "snapshot-log").push_back(json::object{{"timestamp-ms", time_ms}, {"snapshot-id", id}});
     raise("last-updated-ms", time_ms);
     return {};
@@ -235,9 +235,9 @@ class MetadataEditor {
       if (ids.contains(integer_member(object_member(refs, each.key()), "snapshot-id"))) remove_ref(each.key());
     // With a gap, the log would tell that the snapshot before it was current for longer.
     json::array log;
-    for (const json::object* entry : objects_member(metadata_, "snapshot-log")) {
-      log.push_back(*entry);
-      if (ids.contains(integer_member(*entry, "snapshot-id"))) log.clear();
+    for (const json::object& entry : objects_in(metadata_, "snapshot-log")) {
+      log.push_back(entry);
+      if (ids.contains(integer_member(entry, "snapshot-id"))) log.clear();
     }
     metadata_["snapshot-log"] = std::move(log);
   }

@@ -16,12 +16,11 @@ struct Reach {
 };
 
 /// Leaves out the manifests that `known` has.
-Task<SqlResult<Reach>> reach_of(Tables& tables, Home home, std::vector<const json::object*> snapshots,
-                                const Reach& known) {
+Task<SqlResult<Reach>> reach_of(Tables& tables, Home home, JsonObjects snapshots, const Reach& known) {
   Reach reach;
-  for (const json::object* snapshot : snapshots) {
-    reach.lists.insert(exact_text_member(*snapshot, "manifest-list"));
-    CO_TRY(const auto manifests, co_await tables.manifests(home, snapshot));
+  for (const json::object& snapshot : snapshots) {
+    reach.lists.insert(exact_text_member(snapshot, "manifest-list"));
+    CO_TRY(const auto manifests, co_await tables.manifests(home, &snapshot));
     for (const Manifest& manifest : *manifests) {
       if (known.manifests.contains(manifest.location) || !reach.manifests.insert(manifest.location).second) continue;
       CO_TRY(const auto entries, co_await tables.entries(home, manifest.location));
@@ -37,11 +36,11 @@ Task<SqlResult<Reach>> reach_of(Tables& tables, Home home, std::vector<const jso
 /// The paths of what only the snapshots need that `after` has lost.
 Task<SqlResult<std::vector<std::string>>> unreachable_files(Tables& tables, VersionPtr before, VersionPtr after,
                                                             std::set<int64_t> expired_ids) {
-  std::vector<const json::object*> expired = objects_member(before->metadata, "snapshots");
+  JsonObjects expired = objects_in(before->metadata, "snapshots");
   std::erase_if(expired,
-                [&](const json::object* each) { return !expired_ids.contains(integer_member(*each, "snapshot-id")); });
+                [&](const json::object& each) { return !expired_ids.contains(integer_member(each, "snapshot-id")); });
   const Reach none;
-  CO_TRY(const Reach kept, co_await reach_of(tables, after->home, objects_member(after->metadata, "snapshots"), none));
+  CO_TRY(const Reach kept, co_await reach_of(tables, after->home, objects_in(after->metadata, "snapshots"), none));
   CO_TRY(const Reach lost, co_await reach_of(tables, after->home, std::move(expired), kept));
   std::vector<std::string> paths;
   for (const auto kind : {&Reach::files, &Reach::manifests, &Reach::lists})

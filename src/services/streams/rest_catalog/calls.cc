@@ -229,13 +229,13 @@ Task<RestAnswer> create_staged_table(RestCall& call) {
 }
 
 bool has_item_with(const json::object& body, std::string_view array, std::string_view key, std::string_view value) {
-  return std::ranges::any_of(objects_member(body, array),
-                             [&](const json::object* each) { return exact_text_member(*each, key) == value; });
+  return std::ranges::any_of(objects_in(body, array),
+                             [&](const json::object& each) { return exact_text_member(each, key) == value; });
 }
 
 bool only_changes_rows(const json::object& body) {
-  return std::ranges::all_of(objects_member(body, "updates"), [](const json::object* each) {
-    return contains(std::array{"add-snapshot", "set-snapshot-ref"}, exact_text_member(*each, "action"));
+  return std::ranges::all_of(objects_in(body, "updates"), [](const json::object& each) {
+    return contains(std::array{"add-snapshot", "set-snapshot-ref"}, exact_text_member(each, "action"));
   });
 }
 
