@@ -10,10 +10,8 @@ constexpr Duration last_answers = 5s;  // by then a replica that a write did not
 constexpr uint64_t finished_at_once = 64;
 
 static Bytes batch_key(uint64_t id) {
-  Bytes key;
-  ByteWriter out(key);
-  out.u32_be(batches_table);
-  out.u64_be(id);
+  Bytes key = table_prefix(batches_table);
+  ByteWriter(key).u64_be(id);
   return key;
 }
 

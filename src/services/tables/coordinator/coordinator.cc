@@ -513,11 +513,8 @@ Result<Coordinator::Route> Coordinator::route_read(const TablePtr& table, ReadCo
   // A range: from the shard of its first token on, as many shards as have the same replicas.
   const Bytes first = token_key(table->number, INT64_MIN);
   if (command.from < first) command.from = first;
-  const auto token_of = [&](BytesView key) {
-    return static_cast<int64_t>(load_big_endian<uint64_t>(key.data() + 4) ^ (uint64_t{1} << 63));
-  };
   if (command.from.size() < 12) return fail(ErrorCode::invalid_argument, "a range of malformed keys");
-  const Shard* shard = cluster_.find(table->keyspace, token_of(command.from));
+  const Shard* shard = cluster_.find(table->keyspace, token_in_key(command.from));
   if (shard == nullptr) return fail(ErrorCode::not_found, "keyspace {} has no shards", table->keyspace);
   const auto asked_of = [](const Shard& of) {
     std::pair asked(of.replicas, of.settling ? of.target : std::vector<NodeId>());
@@ -527,7 +524,7 @@ Result<Coordinator::Route> Coordinator::route_read(const TablePtr& table, ReadCo
   };
   const auto replicas = asked_of(*shard);
   std::vector<const Shard*> covered;
-  int64_t token = token_of(command.from);
+  int64_t token = token_in_key(command.from);
   while (true) {
     shard = cluster_.find(table->keyspace, token);
     if (asked_of(*shard) != replicas) {

@@ -9,13 +9,7 @@ namespace asterism::tables {
 
 constexpr size_t counter_rows_in_turn = 128;
 
-static Bytes counter_id_key() {
-  Bytes key;
-  ByteWriter out(key);
-  out.u32_be(facts_table);
-  out.raw("counter id");
-  return key;
-}
+static Bytes counter_id_key() { return table_prefix(facts_table) + "counter id"; }
 
 CounterLeader::CounterLeader(Member& member, ReplicaService& service, Replica& replica)
     : member_(member), service_(service), replica_(replica), tasks_(member.ports.executor) {

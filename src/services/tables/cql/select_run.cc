@@ -36,7 +36,6 @@ std::unexpected<wire::ErrorResponse> bad_paging_state() {
 }
 
 /// The four bytes that a table's storage keys start with.
-Bytes table_prefix(uint32_t table) { return tables::token_key(table, INT64_MIN).substr(0, 4); }
 
 Answer<uint32_t> evaluate_limit(const Expression& expression, const Bindings& bindings, const char* name) {
   TRY(wire::Value value, expression.evaluate(bindings));
@@ -166,7 +165,8 @@ Answer<void> SelectRun::prepare_reads() {
   }
   command.single = false;
   command.from = tables::token_key(command.table, range.from);
-  command.to = range.to == INT64_MAX ? table_prefix(command.table + 1) : tables::token_key(command.table, range.to + 1);
+  command.to =
+      range.to == INT64_MAX ? tables::table_prefix(command.table + 1) : tables::token_key(command.table, range.to + 1);
   return {};
 }
 
@@ -177,7 +177,7 @@ Answer<void> SelectRun::resume_page() {
   stage_ = state->stage;
   next_ = std::move(state->next);
   if (stage_ < commands_.size() && !commands_[stage_].single && !next_.empty()) {
-    next_.insert(0, table_prefix(plan_.table->number));
+    next_.insert(0, tables::table_prefix(plan_.table->number));
     const ReadCommand& range = commands_[stage_];
     if (next_ < range.from || next_ >= range.to) return bad_paging_state();
   }

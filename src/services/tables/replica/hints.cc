@@ -28,12 +28,6 @@ Hints::Hints(HintsOptions options, Member& member, const Schema& schema, Replica
   });
 }
 
-static Bytes table_prefix(uint32_t table) {
-  Bytes prefix;
-  ByteWriter(prefix).u32_be(table);
-  return prefix;
-}
-
 Bytes Hints::key(NodeId target, uint64_t sequence) const {
   Bytes key = table_prefix(hints_table);
   ByteWriter out(key);

@@ -9,12 +9,20 @@ namespace asterism::tables {
 
 constexpr uint64_t token_sign_bit = uint64_t{1} << 63;
 
-Bytes token_key(uint32_t table, int64_t token) {
+Bytes table_prefix(uint32_t table) {
   Bytes key;
-  ByteWriter out(key);
-  out.u32_be(table);
-  out.u64_be(static_cast<uint64_t>(token) ^ token_sign_bit);
+  ByteWriter(key).u32_be(table);
   return key;
+}
+
+Bytes token_key(uint32_t table, int64_t token) {
+  Bytes key = table_prefix(table);
+  ByteWriter(key).u64_be(static_cast<uint64_t>(token) ^ token_sign_bit);
+  return key;
+}
+
+int64_t token_in_key(BytesView key) {
+  return static_cast<int64_t>(load_big_endian<uint64_t>(key.data() + 4) ^ token_sign_bit);
 }
 
 Bytes partition_prefix(uint32_t table, int64_t token, BytesView partition_key) {

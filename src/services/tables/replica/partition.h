@@ -18,8 +18,12 @@ namespace asterism::tables {
 /// What a key of a partition leads to.
 enum class Place : uint8_t { head = 0, static_row = 1, row = 2 };
 
+/// The part of a key that all keys of a table share.
+Bytes table_prefix(uint32_t table);
 /// The part of a key up to the token: what a scan of a token range starts from.
 Bytes token_key(uint32_t table, int64_t token);
+/// The token of a key that is at least as long as a token_key().
+int64_t token_in_key(BytesView key);
 /// The part of a key that all keys of a partition share; `partition_key` is at most 65,535 bytes.
 Bytes partition_prefix(uint32_t table, int64_t token, BytesView partition_key);
 /// The same at the end of `out`.

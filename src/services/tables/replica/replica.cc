@@ -512,10 +512,10 @@ Task<Status> Replica::drop_tables(std::function<bool(uint32_t)> was_dropped) {
     const uint32_t table = load_big_endian<uint32_t>(it.key().data());
     if (table >= 0xffff0000u) break;
     if (table < Schema::first_table) {
-      it.seek(token_key(table + 1, INT64_MIN).substr(0, 4));
+      it.seek(table_prefix(table + 1));
       continue;
     }
-    const Bytes from = token_key(table, INT64_MIN).substr(0, 4), to = token_key(table + 1, INT64_MIN).substr(0, 4);
+    const Bytes from = table_prefix(table), to = table_prefix(table + 1);
     if (was_dropped(owning_table(table))) drops.remove_range(from, to);
     it.seek(to);
   }

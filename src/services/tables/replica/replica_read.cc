@@ -76,7 +76,7 @@ std::pair<int64_t, int64_t> ReplicaRead::tokens() const {
   if (command_.single) return {command_.token, command_.token};
   const auto token_of = [&](BytesView key, int64_t otherwise) {
     if (key.size() < 12 || load_big_endian<uint32_t>(key.data()) != command_.table) return otherwise;
-    return static_cast<int64_t>(load_big_endian<uint64_t>(key.data() + 4) ^ (uint64_t{1} << 63));
+    return token_in_key(key);
   };
   return {token_of(command_.from, INT64_MIN), token_of(complete_ ? BytesView(command_.to) : next_, INT64_MAX)};
 }
@@ -337,9 +337,9 @@ Status ReplicaRead::read_top_from(KeyValueStore::Iterator& it, const KeyParts& p
 }
 
 Result<bool> ReplicaRead::range() {
-  Bytes end = token_key(command_.table + 1, INT64_MIN).substr(0, 4);
+  Bytes end = table_prefix(command_.table + 1);
   if (!command_.to.empty() && command_.to < end) end = command_.to;
-  auto it = replica_.store_.iterate({token_key(command_.table, INT64_MIN).substr(0, 4), end, false});
+  auto it = replica_.store_.iterate({table_prefix(command_.table), end, false});
   it.seek(begun_ ? from_ : command_.from);
   begun_ = true;
   while (it.valid()) {

@@ -94,13 +94,7 @@ Bytes ReplicaService::encode_read(const RequestView& view, const ReadCommand& co
   return bytes;
 }
 
-Bytes fence_key() {
-  Bytes key;
-  ByteWriter out(key);
-  out.u32_be(facts_table);
-  out.raw("fence");
-  return key;
-}
+Bytes fence_key() { return table_prefix(facts_table) + "fence"; }
 
 Status ReplicaService::start() {
   TRY(const auto stored, replica_.get(fence_key()));

@@ -8,14 +8,8 @@ constexpr size_t build_slice_steps = 1024;
 /// Entries outlive their cells by this much, so that a coordinator whose clock is behind can still use the index.
 constexpr int64_t expired_entries_stay_s = 60;
 
-Bytes first_key_of(uint32_t table) {
-  Bytes key;
-  ByteWriter(key).u32_be(table);
-  return key;
-}
-
 Bytes index_state_key(const IndexId& id) {
-  Bytes key = first_key_of(index_states_table);
+  Bytes key = table_prefix(index_states_table);
   ByteWriter out(key);
   id.encode(out);
   return key;
@@ -49,7 +43,7 @@ double IndexState::progress() const {
 }
 
 Status StoredIndexes::load() {
-  auto it = store_.iterate({first_key_of(index_states_table), first_key_of(index_states_table + 1), false});
+  auto it = store_.iterate({table_prefix(index_states_table), table_prefix(index_states_table + 1), false});
   for (it.seek_first(); it.valid(); it.next()) {
     TRY(const IndexState state, decode_index_state(it.value()));
     indexes_.emplace(state.maker.id(), Kept{.state = state});
@@ -118,7 +112,7 @@ Status StoredIndexes::build_slice(IndexId id) {
   IndexState state = indexes_.at(id).state;
   ASSERT(!state.built());
   KeyValueStore::Batch batch;
-  auto rows = store_.iterate({state.unbuilt_from, first_key_of(id.table + 1), false});
+  auto rows = store_.iterate({state.unbuilt_from, table_prefix(id.table + 1), false});
   size_t steps = 0;
   for (rows.seek_first(); rows.valid() && steps < build_slice_steps; rows.next()) {
     TRY(const size_t entries, put_entries(batch, state.maker, rows.key(), rows.value()));

@@ -9,7 +9,7 @@ namespace {
 constexpr Duration is_whole_limit = 2s, drop_for_restore_limit = 20s;
 
 Task<Status> save_rows(KeyValueStore::Iterator& at, uint32_t table, BackupWriter& out) {
-  const Bytes prefix = token_key(table, INT64_MIN).substr(0, sizeof table);
+  const Bytes prefix = table_prefix(table);
   for (at.seek(prefix); at.valid() && at.key().starts_with(prefix); at.next())
     CO_TRY_STATUS(co_await out.add({}, BackupPair{.key = at.key(), .value = at.value()}.encode()));
   co_return at.status();

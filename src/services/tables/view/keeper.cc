@@ -12,11 +12,8 @@ constexpr int periods_without_writes = 144;
 
 /// Its value is the storage key at which the build goes on; empty when it has ended.
 static Bytes view_build_key(uint32_t view) {
-  Bytes key;
-  ByteWriter out(key);
-  out.u32_be(facts_table);
-  out.raw("view ");
-  out.u32_be(view);
+  Bytes key = table_prefix(facts_table) + "view ";
+  ByteWriter(key).u32_be(view);
   return key;
 }
 
