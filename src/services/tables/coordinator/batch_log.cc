@@ -45,12 +45,7 @@ Status BatchLog::start() {
   return {};
 }
 
-Result<bool> BatchLog::holds_any() const {
-  auto it = replica_.iterate({batch_key(0), batch_key(UINT64_MAX), false});
-  it.seek_first();
-  TRY_STATUS(it.status());
-  return it.valid();
-}
+Result<bool> BatchLog::holds_any() const { return replica_.stores_between(batch_key(0), batch_key(UINT64_MAX)); }
 
 Bytes BatchLog::encode(std::span<const BytesView> mutations) {
   Bytes batch;

@@ -1,5 +1,7 @@
 #include "services/tables/coordinator/mover.h"
 
+#include "engine/base/contains.h"
+
 #include <algorithm>
 
 namespace asterism::tables {
@@ -31,14 +33,10 @@ void Mover::start(MayLeave may_leave) {
 }
 
 bool Mover::has_to_catch_up(const Shard& shard) const {
-  const std::vector<NodeId> movers = shard.movers();
-  return std::ranges::find(movers, self_) != movers.end() &&
-         std::ranges::find(shard.caught_up, self_) == shard.caught_up.end();
+  return contains(shard.movers(), self_) && !contains(shard.caught_up, self_);
 }
 
-bool Mover::has_left(const Shard& shard) const {
-  return !shard.holds(self_) && std::ranges::find(shard.former, self_) != shard.former.end();
-}
+bool Mover::has_left(const Shard& shard) const { return !shard.holds(self_) && contains(shard.former, self_); }
 
 std::vector<ShardId> Mover::chosen(bool (Mover::*choice)(const Shard&) const) const {
   std::vector<ShardId> found;

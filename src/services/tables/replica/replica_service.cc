@@ -70,18 +70,11 @@ Bytes ReplicaService::encode_mutations(const RequestView& view, const std::vecto
   return bytes;
 }
 
-Bytes ReplicaService::encode_mutations(const RequestView& view, BytesView mutation) {
-  Bytes bytes;
-  bytes.reserve(mutation.size() + 36);
-  ByteWriter out(bytes);
-  view.encode(out);
-  out.sized(mutation);
-  return bytes;
-}
-
 Task<Status> ReplicaService::bring(Rpc& rpc, NodeId to, const RequestView& view, BytesView mutation, Instant deadline,
                                    RpcPriority priority) {
-  auto written = co_await rpc.call(to, rpc_method::write_repair, encode_mutations(view, mutation), deadline, priority);
+  Bytes request = encode_write(view, {});
+  ByteWriter(request).sized(mutation);
+  auto written = co_await rpc.call(to, rpc_method::write_repair, std::move(request), deadline, priority);
   co_return written ? Status() : Status(fail(std::move(written).error()));
 }
 
@@ -123,9 +116,7 @@ Task<Status> ReplicaService::renew_fence() {
 Task<Status> ReplicaService::store_fence(uint64_t index) {
   Bytes value;
   ByteWriter(value).u64_le(index);
-  std::vector<Replica::Change> changes;
-  changes.push_back({fence_key(), std::move(value)});
-  CO_TRY_STATUS(co_await replica_.write_own(std::move(changes)));
+  CO_TRY_STATUS(co_await replica_.write_own({{.key = fence_key(), .value = std::move(value)}}));
   fence_ = std::max(fence_, index);
   co_return Status{};
 }

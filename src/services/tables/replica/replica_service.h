@@ -96,7 +96,6 @@ class ReplicaService {
 
   static Bytes encode_write(const RequestView& view, BytesView mutation);
   static Bytes encode_mutations(const RequestView& view, const std::vector<Bytes>& mutations);
-  static Bytes encode_mutations(const RequestView& view, BytesView mutation);
   /// Brings another replica what no client asks for now: a hint or a repair, which must outlive the call.
   static Task<Status> bring(Rpc& rpc, NodeId to, const RequestView& view, BytesView mutation, Instant deadline,
                             RpcPriority priority);

@@ -1,15 +1,13 @@
 #include "services/tables/replica/routing.h"
 
+#include "engine/base/contains.h"
+
 #include <algorithm>
 #include <map>
 
 namespace asterism::tables {
 
 static uint32_t majority(size_t replicas) { return static_cast<uint32_t>(replicas / 2 + 1); }
-
-static bool contains(const std::vector<NodeId>& nodes, NodeId node) {
-  return std::ranges::find(nodes, node) != nodes.end();
-}
 
 Result<Requirement> require(Consistency consistency, const std::vector<NodeId>& replicas, const ClusterState& cluster,
                             const std::string& local_datacenter) {
