@@ -177,47 +177,32 @@ Task<Result<Bytes>> AntiEntropy::rows(NodeId node, const RequestView& view, cons
                                std::min(deadline, executor_.now() + rpc_timeout), RpcPriority::bulk);
 }
 
-/// A mutation without its tombstones, as a planted bug sends it.
-static std::optional<Bytes> without_tombstones(const Bytes& mutation) {
-  auto view = MutationView::decode(mutation);
-  Mutation live(view->table, view->token, view->partition_key);
-  for (const auto& change : view->changes) {
-    if (change.place == Place::head) continue;
-    Row row;
-    if (!decode_row(change.value, row)) continue;
-    row.deletion = {};
-    row.collections.clear();
-    std::erase_if(row.cells, [](const Cell& cell) { return cell.kind == Cell::Kind::tombstone; });
-    if (row.empty()) continue;
-    Bytes value;
-    encode_row(row, value);
-    live.add(change.place, change.clustering, value);
-  }
-  if (live.empty()) return std::nullopt;
-  return std::move(live).take();
-}
-
-static std::optional<Bytes> without_heads(const Bytes& mutation) {
-  auto view = MutationView::decode(mutation);
-  Mutation rest(view->table, view->token, view->partition_key);
-  for (const auto& change : view->changes)
-    if (change.place != Place::head) rest.add(change.place, change.clustering, change.value);
-  if (rest.empty()) return std::nullopt;
-  return std::move(rest).take();
+/// A row without its tombstones, as a planted bug sends it. Empty if nothing is left.
+static Bytes without_tombstones(BytesView stored) {
+  Row row;
+  if (!decode_row(stored, row)) return {};
+  row.deletion = {};
+  row.collections.clear();
+  std::erase_if(row.cells, [](const Cell& cell) { return cell.kind == Cell::Kind::tombstone; });
+  Bytes value;
+  if (!row.empty()) encode_row(row, value);
+  return value;
 }
 
 /// Takes out what planted bugs forget. False: nothing is left.
 bool AntiEntropy::spoil(Bytes& mutation) const {
-  std::optional<Bytes> left;
-  if (options_.defects.has(defect::repair_ignores_tombstones)) {
-    left = without_tombstones(mutation);
-  } else if (options_.defects.has(defect::range_tombstones_not_repaired)) {
-    left = without_heads(mutation);
-  } else {
-    return true;
+  const bool ignores_tombstones = options_.defects.has(defect::repair_ignores_tombstones);
+  if (!ignores_tombstones && !options_.defects.has(defect::range_tombstones_not_repaired)) return true;
+  const auto view = MutationView::decode(mutation);
+  Mutation rest(view->table, view->token, view->partition_key);
+  for (const auto& change : view->changes) {
+    if (change.place == Place::head) continue;
+    const Bytes value = ignores_tombstones ? without_tombstones(change.value) : Bytes(change.value);
+    if (!value.empty()) rest.add(change.place, change.clustering, value);
   }
-  if (left) mutation = std::move(*left);
-  return left.has_value();
+  if (rest.empty()) return false;
+  mutation = std::move(rest).take();
+  return true;
 }
 
 Task<Status> AntiEntropy::deliver(const RequestView& view, NodeId to, Bytes mutation, Instant deadline) {
