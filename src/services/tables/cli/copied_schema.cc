@@ -1,5 +1,6 @@
 #include "services/tables/cli/copied_schema.h"
 
+#include "engine/base/parse_as.h"
 #include "front/command/output.h"
 #include "front/command/printable.h"
 #include "services/tables/cli/table_info.h"
@@ -47,7 +48,7 @@ Task<Result<std::optional<uint64_t>>> fitted_factor(cql::CqlClient& source, cql:
   bool fits = true;
   for (size_t i = 0; i + 1 < options.size(); i += 2) {
     if (options[i] == "class") continue;
-    const auto wanted = static_cast<uint64_t>(cql::to_int(options[i + 1].value_or("")).value_or(INT32_MAX));
+    const auto wanted = static_cast<uint64_t>(parse_as<int64_t>(options[i + 1].value_or("")).value_or(INT32_MAX));
     factor = std::max(factor, wanted);
     fits &= wanted <= nodes[std::string(options[i].value_or(""))];
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 
+#include "engine/base/ascii.h"
 #include "engine/base/work.h"
 #include "services/tables/language/literal.h"
 
@@ -106,10 +107,6 @@ Answer<wire::Value> Expression::evaluate_fields(const Bindings& bindings) const 
 // ------------------------------------------------------------------------------------------------------- planning
 
 namespace {
-
-bool is_now(std::string_view text) {
-  return text.size() == 3 && (text[0] | 0x20) == 'n' && (text[1] | 0x20) == 'o' && (text[2] | 0x20) == 'w';
-}
 
 std::string_view bare_name(std::string_view name) {
   const size_t dot = name.find('.');
@@ -298,7 +295,7 @@ Answer<Expression> ExpressionMaker::make(const Term& term, const Receiver& recei
       return make(term.items.at(0), {receiver.table, receiver.name, type});
     }
     case Term::Kind::string:
-      if (receiver.type.kind() == TypeKind::timestamp && is_now(term.text)) {
+      if (receiver.type.kind() == TypeKind::timestamp && equals_folded(term.text, "now")) {
         // The moment of each execution, not that of preparing.
         Term call;
         call.kind = Term::Kind::function;

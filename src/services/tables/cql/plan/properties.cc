@@ -46,7 +46,7 @@ Answer<bool> flag_property(std::string_view name, const Term& value) {
 
 Answer<int32_t> int_property(std::string_view name, const Term& value) {
   TRY(const std::string text, text_property(name, value));
-  const auto number = to_int(text);
+  const auto number = parse_as<int64_t>(text);
   if (!number || *number < INT32_MIN || *number > INT32_MAX) {
     return bad_syntax("Invalid integer value {} for '{}'", text, name);
   }
@@ -55,13 +55,10 @@ Answer<int32_t> int_property(std::string_view name, const Term& value) {
 
 Answer<double> number_property(std::string_view name, const Term& value) {
   TRY(const std::string text, text_property(name, value));
-  const auto number = to_number(text);
+  const auto number = parse_as<double>(text);
   if (!number) return bad_syntax("Invalid double value {} for '{}'", text, name);
   return *number;
 }
-
-std::optional<int64_t> to_int(std::string_view text) { return parse_as<int64_t>(text); }
-std::optional<double> to_number(std::string_view text) { return parse_as<double>(text); }
 
 std::string class_in(std::string_view package, const std::string& given) {
   return given.contains('.') ? given : std::string(package) + given;

@@ -31,9 +31,6 @@ Answer<bool> flag_property(std::string_view name, const Term& value);
 Answer<int32_t> int_property(std::string_view name, const Term& value);
 Answer<double> number_property(std::string_view name, const Term& value);
 
-std::optional<int64_t> to_int(std::string_view text);
-std::optional<double> to_number(std::string_view text);
-
 /// 'class' in full where it is one of `package`: by its name alone, or by both. Otherwise as it was given.
 std::string class_in(std::string_view package, const std::string& given);
 

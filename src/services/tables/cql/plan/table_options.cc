@@ -3,6 +3,7 @@
 #include <span>
 
 #include "engine/base/ascii.h"
+#include "engine/base/parse_as.h"
 #include "services/tables/cql/plan/plan_schema.h"
 #include "services/tables/cql/plan/tuning_options.h"
 #include "services/tables/language/parser.h"
@@ -16,8 +17,6 @@ constexpr double bloom_filter_least = 6.71e-5;
 
 /// Gives the value as it is kept and shown. Errors: syntax_error for its form, config_error for what it says.
 using Reader = Answer<std::string> (*)(std::string_view name, const Term& value);
-
-Answer<std::string> text(std::string_view name, const Term& value) { return text_property(name, value); }
 
 Answer<std::string> flag(std::string_view name, const Term& value) {
   TRY(const bool set, flag_property(name, value));
@@ -105,7 +104,7 @@ constexpr KnownOption known_options[] = {
     {"bloom_filter_fp_chance", bloom_filter, "0.01"},
     {"caching", tuning<caching_option>, "{'keys': 'ALL', 'rows_per_partition': 'NONE'}"},
     {"cdc", flag, nullptr},
-    {"comment", text, ""},
+    {"comment", text_property, ""},
     {"compaction", tuning<compaction_option>,
      "{'class': 'org.apache.cassandra.db.compaction.SizeTieredCompactionStrategy', 'max_threshold': '32', "
      "'min_threshold': '4'}"},
@@ -145,7 +144,7 @@ Answer<StringMap> table_options(const Options& options, const tables::Table* alt
   // Only what this statement says: what an earlier release stored stays.
   const auto interval = [&](const char* name, int64_t otherwise) {
     const auto said = values.find(name);
-    if (said != values.end()) return to_int(said->second).value_or(otherwise);
+    if (said != values.end()) return parse_as<int64_t>(said->second).value_or(otherwise);
     return altered != nullptr ? altered->number_option(name, otherwise) : otherwise;
   };
   const bool says_interval = values.contains("min_index_interval") || values.contains("max_index_interval");

@@ -5,6 +5,8 @@
 #include <span>
 
 #include "engine/base/ascii.h"
+#include "engine/base/contains.h"
+#include "engine/base/parse_as.h"
 
 namespace asterism::cql {
 
@@ -96,7 +98,7 @@ std::string strategy_names(std::span<const Strategy> known) {
 /// Takes a number off the front.
 std::optional<double> take_number(std::string_view& text) {
   const size_t size = std::min(text.find_first_not_of("0123456789."), text.size());
-  const auto number = to_number(text.substr(0, size));
+  const auto number = parse_as<double>(text.substr(0, size));
   text.remove_prefix(size);
   return number;
 }
@@ -111,26 +113,13 @@ bool is_size(std::string_view text) {
 /// "T4", or one for each level: "L10, N, 2".
 bool is_scaling(std::string_view text) {
   for (bool more = true; more;) {
-    const size_t comma = text.find(',');
-    std::string_view item = text.substr(0, comma);
-    more = comma != std::string_view::npos;
-    text.remove_prefix(more ? comma + 1 : text.size());
-    while (item.starts_with(' ')) item.remove_prefix(1);
-    while (item.ends_with(' ')) item.remove_suffix(1);
+    more = text.contains(',');
+    const std::string_view item = trim(take_until(text, ','), " ");
     const bool lettered = item.starts_with('T') || item.starts_with('L');
-    const auto factor = to_int(lettered ? item.substr(1) : item);
+    const auto factor = parse_as<int64_t>(lettered ? item.substr(1) : item);
     if (item != "N" && (!factor || (lettered && *factor < 2))) return false;
   }
   return true;
-}
-
-bool is_choice(const SubOption& option, std::string_view value) {
-  for (std::string_view rest = option.choices; !rest.empty();) {
-    const std::string_view word = rest.substr(0, rest.find('|'));
-    if (word == value) return true;
-    rest.remove_prefix(std::min(word.size() + 1, rest.size()));
-  }
-  return false;
 }
 
 bool allows(const SubOption& option, std::string_view value) {
@@ -138,17 +127,17 @@ bool allows(const SubOption& option, std::string_view value) {
     case Form::flag:
       return equals_folded(value, "true") || equals_folded(value, "false");
     case Form::whole: {
-      const auto number = to_int(value);
+      const auto number = parse_as<int64_t>(value);
       return number && static_cast<double>(*number) >= option.least && *number <= INT32_MAX;
     }
     case Form::number: {
-      const auto number = to_number(value);
+      const auto number = parse_as<double>(value);
       return number && *number >= option.least && std::isfinite(*number);
     }
     case Form::size:
       return is_size(value);
     case Form::choice:
-      return is_choice(option, value);
+      return contains(list_items(option.choices, "|"), value);
     case Form::scaling:
       return is_scaling(value);
   }
@@ -230,7 +219,7 @@ Answer<StringMap> compaction_option(StringMap given) {
   }
   const auto number = [&](const char* name, double otherwise) {
     const auto found = given.find(name);
-    return found == given.end() ? otherwise : to_number(found->second).value_or(otherwise);
+    return found == given.end() ? otherwise : parse_as<double>(found->second).value_or(otherwise);
   };
   if (strategy->has_tiers) {
     if (number("bucket_high", 1.5) <= number("bucket_low", 0.5))
@@ -260,11 +249,11 @@ Answer<StringMap> compression_option(StringMap given) {
   const Strategy* compressor = find_class(compressors, compression_package, full);
   if (compressor == nullptr)
     return bad_config("Could not create Compression for type {}: there are {}", full, strategy_names(compressors));
-  const auto chunk = to_int(given.try_emplace("chunk_length_in_kb", "16").first->second);
+  const auto chunk = parse_as<int64_t>(given.try_emplace("chunk_length_in_kb", "16").first->second);
   if (!chunk || *chunk < 1 || *chunk > INT32_MAX / 1024 || (*chunk & (*chunk - 1)) != 0)
     return bad_config("chunk_length_in_kb must be a power of 2 (got {})", given.at("chunk_length_in_kb"));
   if (const auto ratio = given.find("min_compress_ratio"); ratio != given.end()) {
-    const auto number = to_number(ratio->second);
+    const auto number = parse_as<double>(ratio->second);
     if (!number || !(*number == 0 || *number >= 1))
       return bad_config("min_compress_ratio can either be 0 or greater than or equal to 1 (got {})", ratio->second);
   }
@@ -290,7 +279,7 @@ Answer<StringMap> caching_option(StringMap given) {
     if (equals_folded(keys.mapped(), "all")) caching["keys"] = "ALL";
   }
   if (!rows.empty() && !equals_folded(rows.mapped(), "none")) {
-    const auto number = to_int(rows.mapped());
+    const auto number = parse_as<int64_t>(rows.mapped());
     const bool all = equals_folded(rows.mapped(), "all");
     if (!all && (!number || *number < 0 || *number > INT32_MAX))
       return bad_config(
