@@ -177,7 +177,9 @@ class Planner {
       need_for(statement);
       planned->statement = statement;
     }
-    TRY_STATUS(refuse_unsupported(*planned));
+    // No schema makes it possible, so PREPARE fails as EXECUTE would.
+    if constexpr (std::is_same_v<SchemaStatement, CreateTable>)
+      if (statement.compact_storage) return invalid("COMPACT STORAGE tables are not allowed");
     plan_->body = std::move(planned);
     return {};
   }

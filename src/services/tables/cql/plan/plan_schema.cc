@@ -453,12 +453,6 @@ std::string changed_resource(const SchemaPlan& plan) {
 
 }  // namespace
 
-Answer<void> refuse_unsupported(const SchemaPlan& plan) {
-  const auto* create = std::get_if<CreateTable>(&plan.statement);
-  if (create && create->compact_storage) return invalid("COMPACT STORAGE tables are not allowed");
-  return {};
-}
-
 Bytes access_command(const SchemaPlan& plan, const Principal* principal) {
   const bool creates =
       std::holds_alternative<CreateKeyspace>(plan.statement) || std::holds_alternative<CreateTable>(plan.statement);

@@ -25,8 +25,6 @@ struct SchemaStep {
   bool missing_is_fine = false;              // IF EXISTS
 };
 
-/// Rejects statements that no schema makes possible, so that PREPARE fails as EXECUTE would.
-Answer<void> refuse_unsupported(const SchemaPlan& plan);
 /// Checks the statement and makes the command. `timestamp_us` is the time of the change; `down`: members that are.
 Answer<SchemaStep> make_schema_step(const SchemaPlan& plan, const Catalog& catalog, Random& random,
                                     int64_t timestamp_us, std::vector<NodeId> down = {});

@@ -25,25 +25,25 @@ bool is_inequality(Operator op) {
 
 // -------------------------------------------------------------------------------------------------- typed relations
 
-Status check_operator_shape(const Relation& relation, const Column& column) {
+Answer<void> check_operator_shape(const Relation& relation, const Column& column) {
   const DataType& type = column.type;
   const bool element = relation.target == Relation::Target::element;
   switch (relation.op) {
     case Operator::not_equal:
-      return fail(ErrorCode::invalid_argument, "Unsupported \"!=\" relation: {}", column.name);
+      return invalid("Unsupported \"!=\" relation: {}", column.name);
     case Operator::is_not_null:
-      return fail(ErrorCode::invalid_argument, "Unsupported restriction: {} IS NOT NULL", column.name);
+      return invalid("Unsupported restriction: {} IS NOT NULL", column.name);
     case Operator::like:
-      return fail(ErrorCode::invalid_argument,
-                  "LIKE restriction is only supported on properly indexed columns. {} LIKE is not valid.", column.name);
+      return invalid("LIKE restriction is only supported on properly indexed columns. {} LIKE is not valid.",
+                     column.name);
     case Operator::contains:
       if (!type.is_collection()) {
-        return fail(ErrorCode::invalid_argument, "Cannot use CONTAINS on non-collection column {}", column.name);
+        return invalid("Cannot use CONTAINS on non-collection column {}", column.name);
       }
       return {};
     case Operator::contains_key:
       if (type.kind() != TypeKind::map) {
-        return fail(ErrorCode::invalid_argument, "Cannot use CONTAINS KEY on non-map column {}", column.name);
+        return invalid("Cannot use CONTAINS KEY on non-map column {}", column.name);
       }
       return {};
     default:
@@ -51,30 +51,28 @@ Status check_operator_shape(const Relation& relation, const Column& column) {
   }
   if (element) {
     if (type.kind() != TypeKind::map) {
-      return fail(ErrorCode::invalid_argument, "Column {} cannot be used as a map", column.name);
+      return invalid("Column {} cannot be used as a map", column.name);
     }
     if (type.frozen()) {
-      return fail(ErrorCode::invalid_argument,
-                  "Map-entry equality predicates on frozen map column {} are not supported", column.name);
+      return invalid("Map-entry equality predicates on frozen map column {} are not supported", column.name);
     }
     if (relation.op != Operator::equal) {
-      return fail(ErrorCode::invalid_argument, "Only EQ relations are supported on map entries");
+      return invalid("Only EQ relations are supported on map entries");
     }
     return {};
   }
   if (type.is_user_type() && !type.frozen()) {
-    return fail(ErrorCode::invalid_argument, "Non-frozen UDT column '{}' ({}) cannot be restricted by any relation",
-                column.name, type.to_string());
+    return invalid("Non-frozen UDT column '{}' ({}) cannot be restricted by any relation", column.name,
+                   type.to_string());
   }
   if (type.is_multi_cell()) {
-    return fail(ErrorCode::invalid_argument, "Collection column '{}' ({}) cannot be restricted by a '{}' relation",
-                column.name, type.to_string(), to_string(relation.op));
+    return invalid("Collection column '{}' ({}) cannot be restricted by a '{}' relation", column.name, type.to_string(),
+                   to_string(relation.op));
   }
   if (is_inequality(relation.op) && type.mentions(TypeKind::duration)) {
-    if (type.is_user_type())
-      return fail(ErrorCode::invalid_argument, "Slice restrictions are not supported on UDTs containing durations");
-    return fail(ErrorCode::invalid_argument, "Slice restrictions are not supported on {} columns",
-                type.kind() == TypeKind::duration ? "duration" : "collections containing durations");
+    if (type.is_user_type()) return invalid("Slice restrictions are not supported on UDTs containing durations");
+    return invalid("Slice restrictions are not supported on {} columns",
+                   type.kind() == TypeKind::duration ? "duration" : "collections containing durations");
   }
   return {};
 }
@@ -82,7 +80,7 @@ Status check_operator_shape(const Relation& relation, const Column& column) {
 Answer<Restriction> type_single(const Relation& relation, const TablePtr& table, Restriction condition,
                                 MarkerSpecs& specs) {
   const Column& column = condition.column();
-  TRY_STATUS(answer(check_operator_shape(relation, column)));
+  TRY_STATUS(check_operator_shape(relation, column));
   Receiver receiver{table.get(), column.name, column.type};
   if (relation.op == Operator::contains) {
     receiver = {table.get(), fmt::format("value({})", column.name),
