@@ -34,6 +34,18 @@ WeightedValues arguments_of(const AggregateCall& call, const KeyGroup& group, si
   return arguments;
 }
 
+bool are_same_outcomes(const GroupOutcome& left, const GroupOutcome& right) {
+  if (left.weight != right.weight || left.error != right.error) return false;
+  // Only equal values can print alike, and they are quicker to compare than to encode.
+  const auto are_equal = [](const Value& one, const Value& other) { return compare(one, other) == 0; };
+  if (!std::ranges::equal(left.row, right.row, are_equal)) return false;
+  Bytes left_bytes;
+  Bytes right_bytes;
+  append_row(left.row, left_bytes);
+  append_row(right.row, right_bytes);
+  return left_bytes == right_bytes;
+}
+
 class AggregateStep {
  public:
   AggregateStep(const op::Aggregate& aggregate, const OperatorSource& source, OperatorStep step)
@@ -71,13 +83,6 @@ class AggregateStep {
   }
 
  private:
-  /// What a group yields: nothing, a row, or an error for its keys.
-  struct Outcome {
-    int64_t weight = 0;
-    Row row{};
-    std::optional<SqlError> error{};
-  };
-
   /// A group's further entries have its key and then one of these numbers.
   static constexpr size_t spellings_part = 0;
   static size_t accumulator_part(size_t call) { return 1 + 2 * call; }
@@ -104,7 +109,7 @@ class AggregateStep {
     Bytes entry = step_.state.prefix() + group.key;
     TRY(const std::optional<Bytes> stored, step_.state.get(entry));
     TRY_STATUS(load(stored));
-    Outcome before;
+    GroupOutcome before;
     if (!step_.is_first) {
       TRY(before, outcome_of(group));
     }
@@ -112,11 +117,8 @@ class AggregateStep {
     std::optional<Bytes> value = encode();
     if (value != stored) TRY_STATUS(step_.state.put(std::move(entry), std::move(value)));
 
-    TRY(Outcome after, outcome_of(group));
-    if (are_same(before, after)) return {};
-    before.weight = -before.weight;
-    TRY_STATUS(yield(std::move(before)));
-    return yield(std::move(after));
+    TRY(GroupOutcome after, outcome_of(group));
+    return replace_outcome(std::move(before), std::move(after), key_types_, step_.output);
   }
 
   SqlStatus take_changes(const KeyGroup& group, const Bytes& entry) {
@@ -217,9 +219,9 @@ class AggregateStep {
     return keys;
   }
 
-  SqlResult<Outcome> outcome_of(const KeyGroup& group) const {
-    if (rows_ == 0 && !aggregate_.keys.empty()) return Outcome();
-    Outcome outcome{.weight = 1};
+  SqlResult<GroupOutcome> outcome_of(const KeyGroup& group) const {
+    if (rows_ == 0 && !aggregate_.keys.empty()) return GroupOutcome();
+    GroupOutcome outcome{.weight = 1};
     TRY(outcome.row, keys_of(group));
     for (const auto& accumulator : accumulators_) {
       SqlResult<Value> result = accumulator->result();
@@ -233,23 +235,6 @@ class AggregateStep {
       break;
     }
     return outcome;
-  }
-
-  static bool are_same(const Outcome& left, const Outcome& right) {
-    if (left.weight != right.weight || left.error != right.error) return false;
-    // Only equal values can print alike, and they are quicker to compare than to encode.
-    const auto are_equal = [](const Value& one, const Value& other) { return compare(one, other) == 0; };
-    if (!std::ranges::equal(left.row, right.row, are_equal)) return false;
-    Bytes left_bytes;
-    Bytes right_bytes;
-    append_row(left.row, left_bytes);
-    append_row(right.row, right_bytes);
-    return left_bytes == right_bytes;
-  }
-
-  SqlStatus yield(Outcome outcome) {
-    if (outcome.error) return step_.output.add_error(*outcome.error, outcome.row, key_types_, outcome.weight);
-    return step_.output.add(std::move(outcome.row), outcome.weight);
   }
 
   const op::Aggregate& aggregate_;
@@ -268,6 +253,16 @@ class AggregateStep {
 };
 
 }  // namespace
+
+SqlStatus replace_outcome(GroupOutcome before, GroupOutcome after, std::span<const Type> key_types,
+                          OperatorOutput& output) {
+  if (are_same_outcomes(before, after)) return {};
+  before.weight = -before.weight;
+  for (GroupOutcome* each : {&before, &after})
+    TRY_STATUS(each->error ? output.add_error(*each->error, each->row, key_types, each->weight)
+                           : output.add(std::move(each->row), each->weight));
+  return {};
+}
 
 SqlStatus step_aggregate(const op::Aggregate& aggregate, const OperatorSource& source, OperatorStep step) {
   return AggregateStep(aggregate, source, step).run();

@@ -15,4 +15,14 @@ SqlStatus step_window(const op::Window& window, const OperatorSource& source, Op
 /// For an aggregate that has an ordered call.
 SqlStatus step_ordered_aggregate(const op::Aggregate& aggregate, const OperatorSource& source, OperatorStep step);
 
+/// What a group of an aggregate yields: nothing, a row, or an error for its keys.
+struct GroupOutcome {
+  int64_t weight = 0;
+  Row row{};
+  std::optional<SqlError> error{};
+};
+/// Retracts `before` and yields `after`, unless they are the same.
+SqlStatus replace_outcome(GroupOutcome before, GroupOutcome after, std::span<const Type> key_types,
+                          OperatorOutput& output);
+
 }  // namespace asterism::streams

@@ -52,30 +52,16 @@ class OrderedGroup {
     // Without keys there is a row also for no input.
     const bool had_row = aggregate_.keys.empty() ? !step_.is_first : !before.empty();
     const bool has_row = aggregate_.keys.empty() || !after.empty();
-    const Outcome old_outcome = had_row ? outcome_of(before) : Outcome();
-    Outcome new_outcome = has_row ? outcome_of(after) : Outcome();
-    if (had_row && has_row && old_outcome.is_same_as(new_outcome)) return {};
-    if (had_row) TRY_STATUS(yield(old_outcome, -1));
-    return has_row ? yield(std::move(new_outcome), 1) : SqlStatus();
+    GroupOutcome old_outcome = had_row ? outcome_of(before) : GroupOutcome();
+    GroupOutcome new_outcome = has_row ? outcome_of(after) : GroupOutcome();
+    return replace_outcome(std::move(old_outcome), std::move(new_outcome), types_at(source_.types, aggregate_.keys),
+                           step_.output);
   }
 
  private:
-  /// A row, or an error and the group's keys.
-  struct Outcome {
-    Row row{};
-    std::optional<SqlError> error{};
-
-    bool is_same_as(const Outcome& other) const {
-      Bytes own_bytes, other_bytes;
-      append_row(row, own_bytes);
-      append_row(other.row, other_bytes);
-      return error == other.error && own_bytes == other_bytes;
-    }
-  };
-
   /// Equal keys that print differently are shown as the first row has them.
-  Outcome outcome_of(const CountedRows& rows) const {
-    Outcome outcome;
+  GroupOutcome outcome_of(const CountedRows& rows) const {
+    GroupOutcome outcome{.weight = 1};
     for (const uint32_t key : aggregate_.keys) outcome.row.push_back((*rows[0].row)[key]);
     for (const op::Aggregate::Call& call : aggregate_.calls) {
       SqlResult<Value> result = result_of(call, rows);
@@ -106,11 +92,6 @@ class OrderedGroup {
     const auto accumulator = make_accumulator(call.kind, has_argument ? source_.types[call.column] : Type::unknown);
     TRY_STATUS(accumulator->add(arguments, {.state = step_.state, .prefix = {}, .only_appends = true}));
     return accumulator->result();
-  }
-
-  SqlStatus yield(Outcome outcome, int64_t weight) {
-    if (!outcome.error) return step_.output.add(std::move(outcome.row), weight);
-    return step_.output.add_error(*outcome.error, outcome.row, types_at(source_.types, aggregate_.keys), weight);
   }
 
   const op::Aggregate& aggregate_;
