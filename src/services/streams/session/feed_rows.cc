@@ -1,5 +1,6 @@
 #include "services/streams/session/feed_rows.h"
 
+#include "services/streams/dataflow/step.h"
 #include "services/streams/flow/row_list.h"
 
 namespace asterism::streams::session {
@@ -25,21 +26,13 @@ struct FeedWork {
       set_width(*follow->relation, follow->relation->columns.size(), change.row);
       Row row{static_cast<int64_t>(page.step), change.weight};
       row.insert(row.end(), change.row.begin(), change.row.end());
-      TRY(const bool is_wanted, matches(row));
+      TRY(const bool is_wanted, all_hold(follow->conditions, row));
       if (!is_wanted) continue;
       TRY(results.emplace_back(), outputs_of(row));
       bytes += memory_of(results.back());
       --rows_left;
     }
     return {};
-  }
-
-  SqlResult<bool> matches(const Row& row) const {
-    for (const Expression& condition : follow->conditions) {
-      TRY(const bool is_true, holds(condition, row));
-      if (!is_true) return false;
-    }
-    return true;
   }
 
   SqlResult<Row> outputs_of(const Row& row) const {
