@@ -112,7 +112,7 @@ SqlStatus Answer::step() {
   const StepLimits limits = step_limits();
   const bool may_spill = options_.scratch != nullptr;
   SqlResult<StepOutput> output =
-      run_observed_step(plan_, inputs_, std::exchange(is_first_, false), state_, limits, options_.observer);
+      run_step(plan_, inputs_, std::exchange(is_first_, false), state_, limits, nullptr, options_.observer);
   if (!output) {
     const bool lacks_memory = !may_spill && output.error() == too_many_bytes(limits.bytes_max);
     return std::unexpected(lacks_memory ? out_of_memory() : output.error());

@@ -5,7 +5,7 @@
 #include <list>
 
 #include "services/streams/dataflow/change_store.h"
-#include "services/streams/dataflow/observed_step.h"
+#include "services/streams/dataflow/dataflow.h"
 
 namespace asterism::streams {
 

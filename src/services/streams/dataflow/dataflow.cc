@@ -6,7 +6,6 @@
 
 #include "engine/base/assert.h"
 #include "services/streams/dataflow/graph.h"
-#include "services/streams/dataflow/observed_step.h"
 #include "services/streams/dataflow/operators.h"
 #include "services/streams/dataflow/timed.h"
 
@@ -49,7 +48,7 @@ class PlanStep {
         traits_(traits_of(plan)),
         yields_(plan.operators.size()) {}
 
-  SqlResult<StepOutput> run(const Observer& observer = {}) {
+  SqlResult<StepOutput> run(const Observer& observer) {
     for (uint32_t place = 0; place < yields_.size(); ++place) {
       yields_[place].readers_left = traits_[place].readers;
       if (traits_[place].readers == 0) continue;
@@ -317,15 +316,9 @@ const Columns& error_columns() {
 }
 
 SqlResult<StepOutput> run_step(const Plan& plan, std::span<const StepInput> inputs, bool is_first, OrderedMap& state,
-                               const StepLimits& limits, StepTime* time) {
+                               const StepLimits& limits, StepTime* time, const Observer& observer) {
   ASSERT(!plan.operators.empty() && inputs.size() == plan.inputs.size());
-  return PlanStep(plan, inputs, is_first, state, limits, time).run();
-}
-
-SqlResult<StepOutput> run_observed_step(const Plan& plan, std::span<const StepInput> inputs, bool is_first,
-                                        OrderedMap& state, const StepLimits& limits, const Observer& observer) {
-  ASSERT(!plan.operators.empty() && inputs.size() == plan.inputs.size());
-  return PlanStep(plan, inputs, is_first, state, limits, nullptr).run(observer);
+  return PlanStep(plan, inputs, is_first, state, limits, time).run(observer);
 }
 
 SqlResult<SpreadOutput> run_spread_part(const Plan& plan, const SpreadPart& part, std::span<const Change> rows,

@@ -1,6 +1,7 @@
 // Runs a plan incrementally: changes of its inputs in, changes of its result out. Pure; any one thread may use it.
 #pragma once
 
+#include <functional>
 #include <map>
 
 #include "services/streams/dataflow/plan.h"
@@ -80,13 +81,22 @@ struct StepTime {
   std::vector<Row> late{};       // with late_columns(); a row may come several times
 };
 
+struct Observation {
+  uint32_t place = 0;
+  std::span<const Change> changes{};
+  bool has_spilled = false;  // some output went to a file, and is missing from `changes`
+  bool has_ended = false;
+};
+/// Sees what each operator of a step yields.
+using Observer = std::function<void(const Observation&)>;
+
 /// Takes one step. `inputs` go by Plan::inputs, and no row's weight may ever sum to less than 0. `state` is the plan's
 /// alone, is empty before the first step, and is all that is kept between steps. The first step also yields what does
 /// not depend on an input. Errors: program_limit_exceeded, those of a WorkMeter, and the state's own; the state's
 /// changes must then be dropped, and a step with fewer changes may succeed. Without `time`, all windows close when
 /// their inputs have ended.
 SqlResult<StepOutput> run_step(const Plan& plan, std::span<const StepInput> inputs, bool is_first, OrderedMap& state,
-                               const StepLimits& limits = {}, StepTime* time = nullptr);
+                               const StepLimits& limits = {}, StepTime* time = nullptr, const Observer& observer = {});
 
 struct SpreadOutput {
   std::vector<Changes> exits;  // by SpreadPart::exits

@@ -2,7 +2,7 @@
 // The result and the errors stay the same. Pure.
 #pragma once
 
-#include "services/streams/dataflow/observed_step.h"
+#include "services/streams/dataflow/dataflow.h"
 
 namespace asterism::streams::parquet {
 
