@@ -93,10 +93,7 @@ Task<SqlResult<uint64_t>> reconcile_sink(const ServiceContext& context, FlowClie
       for (const FeedRow& found : piece.rows) {
         const std::optional<Row> row = row_with_key(view, found);
         foreign_keys += !row;
-        if (!row) continue;
-        Bytes encoded;
-        append_row(*row, encoded);
-        append_change(-1, encoded, *reconciliation.mutable_keys());
+        if (row) append_change(-1, *row, *reconciliation.mutable_keys());
       }
     }
     if (!from || !reconciliation.keys().empty())

@@ -12,6 +12,11 @@ void append_change(int64_t weight, BytesView encoded_row, Bytes& list) {
   out.raw(encoded_row);
 }
 
+void append_change(int64_t weight, const Row& row, Bytes& list) {
+  ByteWriter(list).varint(to_zigzag(weight));
+  append_row(row, list);
+}
+
 Result<Changes> take_changes(BytesView& list, size_t count) {
   Changes changes;
   ByteReader in(list);

@@ -8,6 +8,7 @@ namespace asterism::streams {
 
 /// A row list has, for each change, the weight as a varint in zigzag order and append_row().
 void append_change(int64_t weight, BytesView encoded_row, Bytes& list);
+void append_change(int64_t weight, const Row& row, Bytes& list);
 /// Takes up to `count` changes off the list. Errors: corrupt.
 Result<Changes> take_changes(BytesView& list, size_t count = SIZE_MAX);
 

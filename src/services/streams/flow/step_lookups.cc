@@ -47,9 +47,7 @@ Status store_events(StepState& state, StepState::Stored& view, size_t input, std
     Bytes value;
     ByteWriter(value).varint(input);
     for (size_t count = 0; count < waiting_events_max && value.size() < page_bytes && !events.empty(); ++count) {
-      Bytes row;
-      append_row(events.front().row, row);
-      append_change(events.front().weight, row, value);
+      append_change(events.front().weight, events.front().row, value);
       events = events.subspan(1);
     }
     TRY_STATUS(state.overlay.put(layout::waiting(view.store(), view.progress.waiting_end()), std::move(value)));

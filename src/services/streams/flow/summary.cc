@@ -17,12 +17,8 @@ constexpr size_t summary_bytes_max = 8 << 20;
 constexpr StepLimits summary_limits{.bytes_max = 64 << 20, .work_max = wave_limits.work_max};
 
 Bytes row_list_of(const Changes& changes) {
-  Bytes list, row;
-  for (const Change& change : changes) {
-    row.clear();
-    append_row(change.row, row);
-    append_change(change.weight, row, list);
-  }
+  Bytes list;
+  for (const Change& change : changes) append_change(change.weight, change.row, list);
   return list;
 }
 

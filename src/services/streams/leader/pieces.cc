@@ -47,12 +47,7 @@ struct PieceScanner::Job {
     if (!output && rows.size() > 1 && output.error().state == sqlstate::program_limit_exceeded) return false;
     TRY_STATUS(output);
     if (!output->errors.empty()) return std::unexpected(error_of_row(output->errors[0].row));
-    Bytes encoded;
-    for (const Change& change : output->rows) {
-      encoded.clear();
-      append_row(change.row, encoded);
-      append_change(change.weight, encoded, *piece.mutable_rows());
-    }
+    for (const Change& change : output->rows) append_change(change.weight, change.row, *piece.mutable_rows());
     piece.set_rows_covered(piece.rows_covered() + rows.size());
     return true;
   }

@@ -153,12 +153,8 @@ Task<SqlStatus> Session::copy_to_parquet(Portal& portal, const statement::Select
   uint64_t count = 0;
   const auto next_list = [&]() -> Task<SqlResult<Bytes>> {
     CO_TRY(const Rows rows, co_await next_rows(portal, UINT64_MAX));
-    Bytes list, encoded;
-    for (const Row& row : rows) {
-      encoded.clear();
-      append_row(row, encoded);
-      append_change(1, encoded, list);
-    }
+    Bytes list;
+    for (const Row& row : rows) append_change(1, row, list);
     count += rows.size();
     co_return list;
   };

@@ -260,12 +260,7 @@ class PieceScan {
   }
 
   static void append_rows(std::span<const Row> rows, wire::Piece& piece) {
-    static Bytes encoded;  // keeps its memory
-    for (const Row& row : rows) {
-      encoded.clear();
-      append_row(row, encoded);
-      append_change(1, encoded, *piece.mutable_rows());
-    }
+    for (const Row& row : rows) append_change(1, row, *piece.mutable_rows());
   }
 
   void end_piece(wire::Piece& piece, uint64_t next_row) const {
