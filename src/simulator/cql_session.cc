@@ -11,17 +11,9 @@ namespace wire = cql::wire;
 
 namespace {
 
-CqlValue int_value(int32_t value) {
-  Bytes bytes;
-  ByteWriter(bytes).u32_be(static_cast<uint32_t>(value));
-  return bytes;
-}
+CqlValue int_value(int32_t value) { return big_endian_of<int32_t>(value); }
 
-CqlValue bigint_value(int64_t value) {
-  Bytes bytes;
-  ByteWriter(bytes).u64_be(static_cast<uint64_t>(value));
-  return bytes;
-}
+CqlValue bigint_value(int64_t value) { return big_endian_of<int64_t>(value); }
 
 bool says_that_nothing_was_done(const wire::ErrorResponse& error) {
   using Code = wire::CqlErrorCode;

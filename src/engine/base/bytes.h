@@ -157,6 +157,19 @@ class ByteReader {
   bool failed_ = false;
 };
 
+/// One number as a text of its own.
+inline Bytes varint_of(uint64_t number) {
+  Bytes bytes;
+  ByteWriter(bytes).varint(number);
+  return bytes;
+}
+template <class Int>
+Bytes big_endian_of(std::type_identity_t<Int> number) {
+  Bytes bytes(sizeof number, '\0');
+  store_big_endian(bytes.data(), number);
+  return bytes;
+}
+
 /// Lower-case hexadecimal, and its inverse (false where the text is not an even number of hex digits).
 std::string to_hex(BytesView bytes);
 bool from_hex(std::string_view text, Bytes& out);

@@ -15,14 +15,8 @@ std::map<uint64_t, uint64_t> bytes_by_piece(const Content& content) {
   return pieces;
 }
 
-Bytes as_varint(uint64_t number) {
-  Bytes bytes;
-  ByteWriter(bytes).varint(number);
-  return bytes;
-}
-
 OrderedMap::Change with_further_owners(uint64_t piece, uint64_t owners) {
-  return {.key = key_of('s', piece), .value = owners == 0 ? std::nullopt : std::optional(as_varint(owners))};
+  return {.key = key_of('s', piece), .value = owners == 0 ? std::nullopt : std::optional(varint_of(owners))};
 }
 
 }  // namespace
@@ -82,7 +76,7 @@ Status Names::release(Changes& changes, const Content& content, const Content& k
     if (owners > 0)
       changes.push_back(with_further_owners(piece, owners - 1));
     else
-      changes.push_back({key_of('p', piece), as_varint(bytes)});
+      changes.push_back({key_of('p', piece), varint_of(bytes)});
   }
   return {};
 }

@@ -17,11 +17,7 @@ namespace {
 constexpr BytesView head_key = "e";
 constexpr char size_kind = 'h', time_kind = 't', value_kind = 'v', timer_kind = 'w';
 
-Bytes with_id(char kind, uint64_t application) {
-  Bytes key(1, kind);
-  ByteWriter(key).u64_be(application);
-  return key;
-}
+Bytes with_id(char kind, uint64_t application) { return kind + big_endian_of<uint64_t>(application); }
 
 Bytes usage_key(uint64_t application) { return with_id('a', application); }
 Bytes prefix_of(uint64_t application, char kind) { return with_id('o', application) + kind; }

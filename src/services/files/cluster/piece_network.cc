@@ -26,12 +26,6 @@ std::unexpected<Error> being_written(uint64_t piece) {
   return fail(ErrorCode::already_exists, "piece {} is being written here", piece);
 }
 
-Bytes encode_piece(uint64_t piece) {
-  Bytes bytes;
-  ByteWriter(bytes).varint(piece);
-  return bytes;
-}
-
 }  // namespace
 
 PieceNetwork::PieceNetwork(Parts parts, OnDamage on_damage)
@@ -93,7 +87,7 @@ void PieceNetwork::handle() {
 Task<Status> PieceNetwork::write(NodeId node, uint64_t piece, uint64_t offset, Buffers bytes) {
   const Instant deadline = parts_.executor.now() + write_limit;
   if (node == parts_.self) co_return co_await with_deadline(deadline, write_own(piece, offset, std::move(bytes)));
-  Bytes head = encode_piece(piece);
+  Bytes head = varint_of(piece);
   ByteWriter(head).varint(offset);
   bytes.emplace(bytes.begin(), std::move(head));
   CO_TRY(std::ignore,
@@ -220,7 +214,7 @@ Task<Status> PieceNetwork::fetch(uint64_t piece, Source source) {
 }
 
 Task<Status> PieceNetwork::copy(uint64_t piece, std::vector<NodeId> from, NodeId to) {
-  Bytes request = encode_piece(piece);
+  Bytes request = varint_of(piece);
   for (const NodeId node : from) ByteWriter(request).varint(node.value);
   CO_TRY(std::ignore, co_await parts_.rpc.call(to, rpc_method::piece_copy, std::move(request),
                                                parts_.executor.now() + copy_limit, RpcPriority::bulk));
@@ -395,7 +389,7 @@ Task<void> PieceWriter::send(Copy& copy) {
   }
   stop_carrying(copy);
   if (copy.failed) co_return;
-  const auto finished = co_await network_.rpc().call(copy.node, rpc_method::piece_finish, encode_piece(piece_),
+  const auto finished = co_await network_.rpc().call(copy.node, rpc_method::piece_finish, varint_of(piece_),
                                                      executor.now() + finish_limit, RpcPriority::bulk);
   (finished ? copy.finished : copy.failed) = true;
   copy.full = !finished && finished.error().code == ErrorCode::no_space;

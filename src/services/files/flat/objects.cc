@@ -69,12 +69,6 @@ Result<ObjectAnswer> remove_version(const ObjectStep& step, KeyVersions& key, ui
   return outcome_of(*version);
 }
 
-Bytes as_record(uint64_t number) {
-  Bytes bytes;
-  ByteWriter(bytes).u64_be(number);
-  return bytes;
-}
-
 std::optional<uint64_t> named_version(const auto& message) {
   return message.has_version() ? std::optional(message.version()) : std::nullopt;
 }
@@ -152,7 +146,7 @@ Result<ObjectAnswer> Objects::put_once(const ObjectStep& step, WallTime now) {
   if (oldest) changes.push_back({*oldest, std::nullopt});
   changes.push_back({slot_key, request_key});
   changes.push_back({request_key, outcome.SerializeAsString()});
-  changes.push_back({"N", as_record(count + 1)});
+  changes.push_back({"N", big_endian_of<uint64_t>(count + 1)});
   TRY_STATUS(map_.apply(changes));
   return outcome;
 }
@@ -280,7 +274,7 @@ Result<uint64_t> Objects::closed_generation(uint64_t bucket) const {
 
 Status Objects::close(const ObjectStep& step) {
   TRY(const uint64_t closed, closed_generation(step.bucket()));
-  return map_.write(names::key_of('B', step.bucket()), as_record(std::max(closed, step.generation())));
+  return map_.write(names::key_of('B', step.bucket()), big_endian_of<uint64_t>(std::max(closed, step.generation())));
 }
 
 Result<ObjectAnswer> Objects::close_if_empty(const ObjectStep& step) {

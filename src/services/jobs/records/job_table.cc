@@ -8,11 +8,7 @@ namespace {
 // Keys: "n" the last id; "j" and an id, the job; "d", an id, a kind and a task, its details.
 enum class Detail : char { files = 'f', log = 'l', split = 's', task = 't' };
 
-Bytes key_of(char kind, uint64_t id) {
-  Bytes key(1, kind);
-  ByteWriter(key).u64_be(id);
-  return key;
-}
+Bytes key_of(char kind, uint64_t id) { return kind + big_endian_of<uint64_t>(id); }
 
 Bytes detail_key(uint64_t id, Detail detail, uint32_t task) {
   Bytes key = key_of('d', id) + std::to_underlying(detail);

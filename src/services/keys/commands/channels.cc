@@ -17,18 +17,6 @@ constexpr size_t answer_bytes_wanted = 1 << 20;
 
 Result<Key> open(Keyspace& keys, BytesView name) { return keys.open(channels_database, name, Type::hash); }
 
-Bytes big_endian(uint64_t number) {
-  Bytes bytes;
-  ByteWriter(bytes).u64_be(number);
-  return bytes;
-}
-
-Bytes varint(uint64_t number) {
-  Bytes bytes;
-  ByteWriter(bytes).varint(number);
-  return bytes;
-}
-
 /// Of all subscriptions of a kind, or of those to one name.
 Bytes prefix_of(ChannelKind kind, std::optional<BytesView> name = {}) {
   Bytes prefix(1, static_cast<char>(kind));
@@ -54,7 +42,7 @@ Status visit_subscriptions(Key& all, BytesView prefix, const std::function<Statu
 }
 
 Result<uint64_t> last_number(Key& messages) {
-  TRY(const std::optional<Bytes> last, messages.members.get(big_endian(0)));
+  TRY(const std::optional<Bytes> last, messages.members.get(big_endian_of<uint64_t>(0)));
   return last ? ByteReader(*last).varint() : 0;
 }
 
@@ -75,11 +63,11 @@ Status add_message(Keyspace& keys, const std::set<uint64_t>& holders, proto::Mes
   TRY(Key messages, open(keys, "messages"));
   TRY(const uint64_t last, last_number(messages));
   message.set_number(last + 1);
-  Bytes stored = varint(keys.now_ms) + varint(holders.size());
+  Bytes stored = varint_of(keys.now_ms) + varint_of(holders.size());
   for (const uint64_t holder : holders) ByteWriter(stored).u64_be(holder);
   message.AppendToString(&stored);
-  TRY_STATUS(messages.members.put(big_endian(0), varint(last + 1)));
-  TRY_STATUS(messages.members.put(big_endian(last + 1), stored));
+  TRY_STATUS(messages.members.put(big_endian_of<uint64_t>(0), varint_of(last + 1)));
+  TRY_STATUS(messages.members.put(big_endian_of<uint64_t>(last + 1), stored));
   messages.count += stored.size();
   TRY_STATUS(remove_old(messages, keys.now_ms));
   keys.subjects.emplace_back(subject);
@@ -201,19 +189,20 @@ Result<uint64_t> stored_bytes(Keyspace& keys) {
 
 Result<bool> has_holder(Keyspace& keys, uint64_t holder) {
   TRY(Key holders, open(keys, "holders"));
-  TRY(const std::optional<Bytes> entry, holders.members.get(big_endian(holder)));
+  TRY(const std::optional<Bytes> entry, holders.members.get(big_endian_of<uint64_t>(holder)));
   return entry.has_value();
 }
 
 Result<uint64_t> subscribe(Keyspace& keys, const proto::Subscribe& change) {
   TRY(Key holders, open(keys, "holders"));
-  TRY(const bool was_missing, holders.members.put(big_endian(change.holder()), {}));
+  TRY(const bool was_missing, holders.members.put(big_endian_of<uint64_t>(change.holder()), {}));
   if (was_missing && !change.is_new()) return dropped();
   if (was_missing) TRY_STATUS(holders.save());
   TRY(Key all, open(keys, "subscriptions"));
   for (const proto::Subscription& each : change.changes()) {
-    const Bytes at = prefix_of(static_cast<ChannelKind>(each.kind()), each.name()) + big_endian(change.holder());
-    TRY_STATUS(each.subscribers() == 0 ? all.members.remove(at) : all.members.put(at, varint(each.subscribers())));
+    const Bytes at =
+        prefix_of(static_cast<ChannelKind>(each.kind()), each.name()) + big_endian_of<uint64_t>(change.holder());
+    TRY_STATUS(each.subscribers() == 0 ? all.members.remove(at) : all.members.put(at, varint_of(each.subscribers())));
   }
   if (!change.changes().empty()) TRY_STATUS(note_tracking(keys, all));
   if (!change.changes().empty()) TRY_STATUS(all.save());
@@ -222,7 +211,7 @@ Result<uint64_t> subscribe(Keyspace& keys, const proto::Subscribe& change) {
 }
 
 Status drop_holder(Keyspace& keys, uint64_t holder) {
-  const Bytes name = big_endian(holder);
+  const Bytes name = big_endian_of<uint64_t>(holder);
   TRY(Key holders, open(keys, "holders"));
   TRY_STATUS(holders.members.remove(name));
   TRY_STATUS(holders.save());

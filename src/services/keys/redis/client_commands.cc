@@ -68,12 +68,6 @@ Result<std::vector<Client*>> take_filtered(Question& question, bool skips_asker)
   return clients;
 }
 
-Bytes count_answer(uint64_t count) {
-  Bytes answer;
-  ByteWriter(answer).varint(count);
-  return answer;
-}
-
 Task<Status> list(Request& request) {
   CO_TRY(const std::vector<Bytes> lines, co_await all_nodes::ask(request.client, Subject::list, request.rest()));
   request.reply.verbatim(fmt::to_string(fmt::join(lines, "")));
@@ -284,7 +278,7 @@ Result<Bytes> all_nodes::kill_clients(Question& question) {
       each->is_closing = true;
     else
       each->link.close();
-  return local::about_clients::count_answer(clients.size());
+  return varint_of(clients.size());
 }
 
 Result<Bytes> all_nodes::unblock_client(Question& question) {
@@ -295,7 +289,7 @@ Result<Bytes> all_nodes::unblock_client(Question& question) {
   const auto found = question.server.clients.find(static_cast<uint64_t>(id));
   const bool is_blocked = found != question.server.clients.end() && found->second->blocked != nullptr &&
                           found->second->may_be_managed_by(question.user);
-  return local::about_clients::count_answer(is_blocked && found->second->blocked->unblock(with_error));
+  return varint_of(is_blocked && found->second->blocked->unblock(with_error));
 }
 
 }  // namespace asterism::keys

@@ -8,11 +8,7 @@ namespace asterism::keys {
 
 namespace {
 
-Bytes chunk_key(uint64_t chunk) {
-  Bytes key;
-  ByteWriter(key).u32_be(static_cast<uint32_t>(chunk));
-  return key;
-}
+Bytes chunk_key(uint64_t chunk) { return big_endian_of<uint32_t>(static_cast<uint32_t>(chunk)); }
 
 /// Set in the first byte of a record.
 constexpr uint8_t has_expiring_fields = 0x80;

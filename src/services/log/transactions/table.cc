@@ -12,12 +12,6 @@ constexpr int64_t overdue_pause_ms = 2'000;
 
 Bytes key_of_id(std::string_view id) { return Bytes(ids_begin).append(id); }
 
-Bytes encode_count(uint64_t count) {
-  Bytes bytes;
-  ByteWriter(bytes).varint(count);
-  return bytes;
-}
-
 }  // namespace
 
 Result<std::optional<Transaction>> TransactionTable::find(std::string_view id) const {
@@ -91,7 +85,7 @@ Result<Bytes> TransactionTable::take(BytesView bytes) {
   }
   if (outcome.verdict == TransactionVerdict::done) {
     TRY_STATUS(store(transaction, transaction.due_ms()));
-    if (is_new) TRY_STATUS(write(Bytes(id_count_key), encode_count(ids + 1)));
+    if (is_new) TRY_STATUS(write(Bytes(id_count_key), varint_of(ids + 1)));
   }
   if (!transaction.needs_markers()) transaction.participants = {};
   return transaction_format::encode(std::move(outcome));
@@ -102,7 +96,7 @@ Status TransactionTable::tick(Transaction transaction) {
   if (now_ms() < transaction.due_ms()) return store(transaction, transaction.due_ms());
   if (transaction.is_idle()) {
     TRY(const uint64_t ids, count());
-    TRY_STATUS(write(Bytes(id_count_key), encode_count(ids - 1)));
+    TRY_STATUS(write(Bytes(id_count_key), varint_of(ids - 1)));
     return write(key_of_id(transaction.id), std::nullopt);
   }
   transaction.apply({.kind = TransactionCommand::Kind::tick}, now_ms());

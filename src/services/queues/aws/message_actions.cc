@@ -207,7 +207,7 @@ Task<Answer> send_message_batch(Call& call) {
 
 /// The queue's id, the handle, and a checksum.
 std::string receipt_handle(const KnownQueue& queue, const proto::Handle& handle) {
-  Bytes bytes = encode_number(queue.name().id()) + handle.SerializeAsString();
+  Bytes bytes = varint_of(queue.name().id()) + handle.SerializeAsString();
   const uint64_t checksum = xxh3(bytes + queue.name().name());
   ByteWriter(bytes).u64_be(checksum);
   return to_hex(bytes);

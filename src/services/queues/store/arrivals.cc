@@ -90,7 +90,7 @@ Status Queues::admit(Queue& queue, const proto::Command::Enqueue& command, int i
   }
   if (!is_refused && !message.deduplication_id.empty()) TRY_STATUS(note_original(queue, message, arrival_us, outcome));
   if (message.arrives_when_due) arrival_us = std::max(arrival_us, message.due_us.value_or(0));
-  Bytes value = encode_number(arrival_us).append(encoded);
+  Bytes value = varint_of(arrival_us).append(encoded);
   records_.change_head().set_messages(records_.head().messages() + 1);
   if (is_refused) {
     proto::Place place = lane_for(queue, message);
@@ -150,8 +150,7 @@ Status Queues::append(Queue& queue, const Message& message, Bytes value) {
 }
 
 Status Queues::add_message(uint64_t queue, const proto::Place& place, const Message& message, Bytes value) {
-  if (message.is_large())
-    TRY_STATUS(records_.add(key::large_body_of(queue, place), encode_number(message.large_body_id)));
+  if (message.is_large()) TRY_STATUS(records_.add(key::large_body_of(queue, place), varint_of(message.large_body_id)));
   return records_.messages().add(Messages::Position::of(queue, place), std::move(value));
 }
 

@@ -375,8 +375,7 @@ Status Queues::consume(Queue& queue, proto::Consumer consumer) {
   queue.state.set_turns(queue.state.turns() + 1);
   consumer.set_turn(queue.state.turns());
   queue.put_consumer(consumer);
-  return records_.put(key::of(key::holder_consumers, {consumer.holder(), consumer.number()}),
-                      encode_number(queue.id()));
+  return records_.put(key::of(key::holder_consumers, {consumer.holder(), consumer.number()}), varint_of(queue.id()));
 }
 
 /// Null if the consumer has ended.

@@ -7,12 +7,6 @@ namespace asterism::queues {
 /// Queues without consumers leave memory when so many were loaded.
 constexpr size_t loaded_before_eviction = 128;
 
-Bytes encode_number(uint64_t number) {
-  Bytes bytes;
-  ByteWriter(bytes).varint(number);
-  return bytes;
-}
-
 StoredMessage StoredMessage::in(BytesView value) {
   ByteReader reader(value);
   return {.arrival_us = static_cast<int64_t>(reader.varint()), .encoded = reader.rest()};
@@ -20,7 +14,7 @@ StoredMessage StoredMessage::in(BytesView value) {
 
 // Version 1 has only the failures, of a message that was delivered.
 Bytes Past::encode() const {
-  Bytes bytes = encode_number(failures);
+  Bytes bytes = varint_of(failures);
   if (was_delivered && first_leased_us == 0) return bytes;
   ByteWriter out(bytes);
   out.u8(was_delivered ? 1 : 0);
@@ -185,7 +179,7 @@ Result<Queue*> Records::add_queue(proto::Definition definition) {
   change_head().set_last_queue(id);
   head_.set_queues(head_.queues() + 1);
   definition.mutable_queue()->set_id(id);
-  TRY_STATUS(put(key::name(definition.queue()), encode_number(id)));
+  TRY_STATUS(put(key::name(definition.queue()), varint_of(id)));
   TRY_STATUS(put(key::definition(id), definition.SerializeAsString()));
   TRY_STATUS(put(key::state(id), ""));
   return change_queue(id);

@@ -160,7 +160,6 @@ class Records {
   size_t loaded_since_eviction_ = 0;
 };
 
-Bytes encode_number(uint64_t number);
 inline uint64_t decode_number(BytesView stored) { return ByteReader(stored).varint(); }
 
 /// The value of a message in Messages.

@@ -15,12 +15,6 @@ constexpr Duration request_limit = 10s, pause_without_node = 10ms;
 constexpr uint64_t load_errors_max = 10'000;
 constexpr uint8_t with_values = 0x01, skip_metadata = 0x02;
 
-Bytes key_bytes(uint64_t key) {
-  Bytes out;
-  ByteWriter(out).u64_be(key);
-  return out;
-}
-
 void put_value(ByteWriter& out, BytesView value) {
   out.u32_be(static_cast<uint32_t>(value.size()));
   out.raw(value);
@@ -34,7 +28,7 @@ BytesView BenchRun::some_value() const {
 }
 
 int64_t BenchRun::token_of(uint64_t key) const {
-  return murmur3_token(key_bytes(slices() ? key / partition_rows : key));
+  return murmur3_token(big_endian_of<uint64_t>(slices() ? key / partition_rows : key));
 }
 
 /// An EXECUTE in the form of version 4 of the protocol.
@@ -54,21 +48,23 @@ Bytes BenchRun::request(BenchKind kind, uint64_t key, int64_t token) const {
     for (BytesView value : values) put_value(out, value);
   };
   if (kind == BenchKind::slice)
-    put_values({key_bytes(key / partition_rows), key_bytes(key % (partition_rows - scan_rows + 1))});
+    put_values({big_endian_of<uint64_t>(key / partition_rows),
+                big_endian_of<uint64_t>(key % (partition_rows - scan_rows + 1))});
   else if (kind == BenchKind::scan)
-    put_values({key_bytes(static_cast<uint64_t>(token))});
+    put_values({big_endian_of<uint64_t>(static_cast<uint64_t>(token))});
   else if (kind == BenchKind::lwt)
-    put_values({some_value(), key_bytes(key)});
+    put_values({some_value(), big_endian_of<uint64_t>(key)});
   else if (kind == BenchKind::indexed)
-    put_values({key_bytes(key / rows_per_tag)});
+    put_values({big_endian_of<uint64_t>(key / rows_per_tag)});
   else if (kind != BenchKind::write)
-    put_values({key_bytes(key)});
+    put_values({big_endian_of<uint64_t>(key)});
   else if (slices())
-    put_values({key_bytes(key / partition_rows), key_bytes(key % partition_rows), some_value()});
+    put_values(
+        {big_endian_of<uint64_t>(key / partition_rows), big_endian_of<uint64_t>(key % partition_rows), some_value()});
   else if (kind_ == BenchKind::indexed)
-    put_values({key_bytes(key / rows_per_tag), key_bytes(key), some_value()});
+    put_values({big_endian_of<uint64_t>(key / rows_per_tag), big_endian_of<uint64_t>(key), some_value()});
   else
-    put_values({key_bytes(key), some_value()});
+    put_values({big_endian_of<uint64_t>(key), some_value()});
   wire::end_envelope(begin, bytes);
   return bytes;
 }

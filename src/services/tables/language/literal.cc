@@ -98,12 +98,6 @@ Result<Bytes> integer(std::string_view text, std::string_view what) {
   return bytes;
 }
 
-Bytes long_bytes(int64_t value) {
-  Bytes bytes;
-  ByteWriter(bytes).u64_be(static_cast<uint64_t>(value));
-  return bytes;
-}
-
 template <class Float, class Bits>
 Result<Bytes> floating(std::string_view text, std::string_view what) {
   Float value = 0;
@@ -165,16 +159,16 @@ Result<Bytes> time_of_day(std::string_view text) {
     if (!read_int(text, value) || value < 0 || value >= 86'400'000'000'000) {
       return fail(ErrorCode::invalid_argument, "Input long out of bounds: {}", text);
     }
-    return long_bytes(value);
+    return big_endian_of<int64_t>(value);
   }
-  if (auto value = parse_time(text)) return long_bytes(*value);
+  if (auto value = parse_time(text)) return big_endian_of<int64_t>(*value);
   return fail(ErrorCode::invalid_argument,
               "Unable to coerce '{}' to a formatted time (long): the format is hh:mm:ss[.fffffffff]", text);
 }
 
 Result<Bytes> timestamp(std::string_view text) {
   if (is_integer(text)) return integer<int64_t>(text, "long");
-  if (auto value = parse_timestamp(text)) return long_bytes(*value);
+  if (auto value = parse_timestamp(text)) return big_endian_of<int64_t>(*value);
   return fail(ErrorCode::invalid_argument, "Unable to parse a date/time from '{}'", text);
 }
 

@@ -9,11 +9,7 @@ namespace asterism::tables {
 
 constexpr uint64_t token_sign_bit = uint64_t{1} << 63;
 
-Bytes table_prefix(uint32_t table) {
-  Bytes key;
-  ByteWriter(key).u32_be(table);
-  return key;
-}
+Bytes table_prefix(uint32_t table) { return big_endian_of<uint32_t>(table); }
 
 Bytes token_key(uint32_t table, int64_t token) {
   Bytes key = table_prefix(table);

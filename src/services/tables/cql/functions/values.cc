@@ -18,17 +18,9 @@ int64_t load_integer(BytesView value) {
   return static_cast<int64_t>(bits << unused) >> unused;
 }
 
-Bytes long_value(int64_t value) {
-  Bytes bytes;
-  ByteWriter(bytes).u64_be(static_cast<uint64_t>(value));
-  return bytes;
-}
+Bytes long_value(int64_t value) { return big_endian_of<int64_t>(value); }
 
-Bytes int_value(int32_t value) {
-  Bytes bytes;
-  ByteWriter(bytes).u32_be(static_cast<uint32_t>(value));
-  return bytes;
-}
+Bytes int_value(int32_t value) { return big_endian_of<int32_t>(value); }
 
 Bytes date_of_ms(int64_t ms) {
   const int64_t days = (ms >= 0 ? ms : ms - day_ms + 1) / day_ms;
