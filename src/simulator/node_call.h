@@ -7,11 +7,6 @@
 
 namespace asterism::simulation {
 
-template <class T>
-Task<Result<T>> receive(OneShot<T>& one_shot) {
-  co_return co_await one_shot.receive();
-}
-
 /// `work(Node&, NodeProcess&, Instant deadline)` yields a Task<Result<T>>; it is destroyed with the node, which yields
 /// `closed`. Errors: unavailable where the node does not serve (nothing was done), timeout.
 template <class T, class Work>

@@ -92,6 +92,12 @@ class OneShot {
   Sender* sender_ = nullptr;
 };
 
+/// Receives as a task, for with_timeout().
+template <class T>
+Task<Result<T>> receive(OneShot<T>& from) {
+  co_return co_await from.receive();
+}
+
 /// A port operation that was started, to be awaited once.
 template <class T>
 class Async {

@@ -58,6 +58,17 @@ class DeadlineAwaiter : Resumption {
 
 }  // namespace detail
 
+/// Makes a task that cannot fail fit the functions below.
+template <class T>
+Task<Result<T>> as_result(Task<T> task) {
+  if constexpr (std::is_void_v<T>) {
+    co_await std::move(task);
+    co_return Status();
+  } else {
+    co_return co_await std::move(task);
+  }
+}
+
 /// Awaits `task` until `deadline`; then destroys it and yields `timeout`. `Result<T> r = co_await with_deadline(…)`.
 template <class T>
 detail::DeadlineAwaiter<T> with_deadline(Instant deadline, Task<Result<T>> task) {

@@ -12,10 +12,8 @@ namespace {
 
 constexpr Duration first_query_time = 1s;
 
-Task<Result<Bytes>> receive_outcome(std::unique_ptr<OneShot<Bytes>> outcome) { co_return co_await outcome->receive(); }
-
 Task<Result<Bytes>> await_outcome(std::unique_ptr<OneShot<Bytes>> outcome, Instant deadline) {
-  co_return co_await with_deadline(deadline, receive_outcome(std::move(outcome)));
+  co_return co_await with_deadline(deadline, receive(*outcome));
 }
 
 /// The list grows while its earlier outcomes are awaited.

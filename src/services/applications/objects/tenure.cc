@@ -17,8 +17,6 @@ constexpr Duration cut_wait_limit = 1s, cut_poll = 10ms;
 /// A host's epoch is the group's, followed by so many bits of a count.
 constexpr int host_count_bits = 20;
 
-Task<Result<Term>> receive_outcome(OneShot<Term>& outcome) { co_return co_await outcome.receive(); }
-
 }  // namespace
 
 Tenure::Tenure(HostParts& parts, Definitions& definitions, uint32_t group)
@@ -37,7 +35,7 @@ Task<Result<Term>> Tenure::call(Call call, Instant deadline) {
   const Status handed = co_await with_timeout(host_wait_limit, hand_to_host(call, outcome));
   if (!handed && handed.error().code == ErrorCode::timeout) co_return not_started("its group is being taken over");
   if (!handed) co_return not_started(handed.error().message);
-  co_return co_await with_deadline(deadline, receive_outcome(outcome));
+  co_return co_await with_deadline(deadline, receive(outcome));
 }
 
 Task<Status> Tenure::hand_to_host(Call& call, OneShot<Term>& outcome) {

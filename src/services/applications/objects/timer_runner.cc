@@ -20,11 +20,6 @@ constexpr size_t deferred_objects_max = 1024;
 /// Of the names in one Place.
 constexpr size_t place_bytes_max = 16 << 10;
 
-Task<Status> wait_for(WaitQueue& news) {
-  co_await news.wait();
-  co_return Status();
-}
-
 }  // namespace
 
 TimerRunner::TimerRunner(Executor& executor, const Clock& clock, Store& store, Fire fire)
@@ -44,7 +39,7 @@ Task<void> TimerRunner::run() {
     }
     std::erase_if(lanes_,
                   [&](const auto& each) { return each.second.places.empty() && each.second.paused_until <= began; });
-    (void)co_await with_deadline(next, wait_for(store_.timer_news()));
+    (void)co_await with_deadline(next, woken(store_.timer_news()));
   }
 }
 

@@ -19,8 +19,6 @@ uint64_t record_cache_bytes(uint64_t share_bytes) {
   return std::max(bytes_min, shared_bytes / 8 + (budget_bytes - shared_bytes) / 2);
 }
 
-Task<Result<OutcomePtr>> receive(OneShot<OutcomePtr>& outcome) { co_return co_await outcome.receive(); }
-
 Task<void> without_outcome(Task<Result<Bytes>> proposal) { (void)co_await std::move(proposal); }
 
 }  // namespace

@@ -340,11 +340,6 @@ class Connection final : Rounds::Client {
   WaitQueue answered_;
 };
 
-Task<Status> say_farewell(Pipeline& pipeline) {
-  co_await pipeline.finish();
-  co_return Status();
-}
-
 }  // namespace
 
 Task<void> serve_connection(Server& server, std::unique_ptr<Stream> stream) {
@@ -363,7 +358,7 @@ Task<void> serve_connection(Server& server, std::unique_ptr<Stream> stream) {
     Connection connection(server, pipeline, input);
     co_await connection.run();
   }
-  (void)co_await with_timeout(farewell_limit, say_farewell(pipeline));
+  (void)co_await with_timeout(farewell_limit, as_result(pipeline.finish()));
 }
 
 }  // namespace asterism::keys::zookeeper

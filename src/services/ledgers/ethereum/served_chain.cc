@@ -20,8 +20,6 @@ constexpr const char* batch_too_large =
 
 Error too_many_calls() { return {ErrorCode::overloaded, "too many calls are under way: try again later"}; }
 
-Task<Result<Semaphore::Permit>> turn_of(Semaphore& semaphore) { co_return co_await semaphore.acquire(); }
-
 /// For a call of a batch that is refused. Nothing for a notification.
 Bytes answer_unrun(const json::value& request, const RpcError& why) {
   const json::value* id = request.is_object() ? request.get_object().if_contains("id") : nullptr;
@@ -134,7 +132,7 @@ Task<Bytes> ServedChain::ask_in_turn(const QueryMethod& method, const RpcCall& c
     // Its answer is long after all, and the threads are busy.
     parameters = json::serialize(call.parameters());
   }
-  const auto turn = co_await with_timeout(asking_patience, turn_of(asking_));
+  const auto turn = co_await with_timeout(asking_patience, as_result(asking_.acquire()));
   if (!turn) co_return encode_error(RpcError::of(too_many_calls()));
   auto answered = co_await ask(std::string(method.name), std::move(parameters));
   co_return answered ? std::move(*answered) : encode_error(RpcError::of(answered.error()));
@@ -256,7 +254,7 @@ Task<Result<Attempt>> ServedChain::answer_question(Question question, const Orde
     ServedChain& chain;
   } const counted(*this);
   const uint64_t number = ++questions_;
-  const auto turn = co_await with_timeout(turn_patience, turn_of(running_));
+  const auto turn = co_await with_timeout(turn_patience, as_result(running_.acquire()));
   if (!turn) co_return fail(too_many_calls());
 
   struct Work {

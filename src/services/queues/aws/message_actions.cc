@@ -271,14 +271,13 @@ Checked<json::object> message_json(const Call& call, const KnownQueue& queue, co
   return message;
 }
 
-Task<Result<Semaphore::Permit>> turn_to_ask(KnownQueue& queue) { co_return co_await queue.asking.acquire(); }
-
 /// False if no message is ready by the deadline.
 Task<Result<bool>> expect_messages(Broker& broker, KnownQueue& queue, Instant deadline) {
   if (queue.expected > 0) co_return true;
   // Who gets no turn still asks once.
   Result<Semaphore::Permit> turn;
-  if (broker.context.executor.now() < deadline) turn = co_await with_deadline(deadline, turn_to_ask(queue));
+  if (broker.context.executor.now() < deadline)
+    turn = co_await with_deadline(deadline, as_result(queue.asking.acquire()));
   if (queue.expected > 0) co_return true;
   proto::Question question;
   *question.mutable_queue() = queue.name();

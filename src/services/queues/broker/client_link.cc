@@ -7,12 +7,9 @@ namespace asterism::queues {
 
 constexpr Duration disk_poll = 250ms, rate_poll = 10ms;
 
-static Task<Status> send_rest(Pipeline& pipeline) {
-  co_await pipeline.finish();
-  co_return Status();
+Task<void> ClientLink::finish(Pipeline& pipeline) {
+  (void)co_await with_timeout(close_limit, as_result(pipeline.finish()));
 }
-
-Task<void> ClientLink::finish(Pipeline& pipeline) { (void)co_await with_timeout(close_limit, send_rest(pipeline)); }
 
 Status ClientLink::count_unsent(size_t bytes) {
   unsent.set(unsent.bytes() + bytes);

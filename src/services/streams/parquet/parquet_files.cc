@@ -11,8 +11,6 @@ namespace {
 
 constexpr Duration write_turn_wait_max = 30s, start_wait_max = 15s, description_limit = 60s, cancellation_poll = 100ms;
 
-Task<Result<Semaphore::Permit>> take_write_turn(Semaphore& turns) { co_return co_await turns.acquire(); }
-
 }  // namespace
 
 ParquetFiles::ParquetFiles(const ServiceContext& context)
@@ -122,7 +120,7 @@ Task<SqlResult<wire::Outcome>> ParquetFiles::write(std::string user, std::string
   FileAccess& files = *context_.neighbours.files;
   if (const auto found = co_await files.find(user, path); path.ends_with('/') || (found && found->directory))
     co_return sql_error(sqlstate::wrong_object_type, "\"{}\" is a directory; name a file in it", path);
-  const auto turn = co_await with_timeout(write_turn_wait_max, take_write_turn(writes_));
+  const auto turn = co_await with_timeout(write_turn_wait_max, as_result(writes_.acquire()));
   if (!turn)
     co_return sql_error(sqlstate::configuration_limit_exceeded, "this node writes {} Parquet files; try again later",
                         writes_max);

@@ -375,11 +375,6 @@ class Connection final : session::Client {
   TaskGroup reading_;
 };
 
-Task<Status> say_farewell(Pipeline& pipeline) {
-  co_await pipeline.finish();
-  co_return Status();
-}
-
 }  // namespace
 
 Task<void> serve_connection(Shared& shared, std::unique_ptr<Stream> stream) {
@@ -394,7 +389,7 @@ Task<void> serve_connection(Shared& shared, std::unique_ptr<Stream> stream) {
     Connection connection(shared, pipeline, *greeted, key);
     co_await connection.run(*greeted);
   }
-  (void)co_await with_timeout(farewell_limit, say_farewell(pipeline));
+  (void)co_await with_timeout(farewell_limit, as_result(pipeline.finish()));
 }
 
 }  // namespace asterism::streams::postgres

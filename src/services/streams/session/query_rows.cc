@@ -115,8 +115,6 @@ bool is_about_size(const SqlError& error) {
   return error.state == sqlstate::out_of_memory || error.state == sqlstate::program_limit_exceeded;
 }
 
-Task<Result<Semaphore::Permit>> take_turn(Semaphore& turns) { co_return co_await turns.acquire(); }
-
 class QueryRows final : public RowSource {
  public:
   QueryRows(Context& context, std::shared_ptr<const Query> query, std::vector<OpenInput> inputs,
@@ -214,7 +212,7 @@ class QueryRows final : public RowSource {
                                         .scratch = context_.scratch,
                                         .turns = is_scan ? context_.scans : context_.large_queries,
                                         .filters = std::move(filters_)});
-    Result<Semaphore::Permit> turn = co_await with_timeout(query_wait_max, take_turn(*work_->turns));
+    Result<Semaphore::Permit> turn = co_await with_timeout(query_wait_max, as_result(work_->turns->acquire()));
     if (!turn)
       co_return sql_error(sqlstate::configuration_limit_exceeded,
                           "too many large queries and cursors are open on this node; try again later");

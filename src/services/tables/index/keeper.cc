@@ -37,14 +37,9 @@ Task<void> IndexKeeper::run() {
     } else if (indexes_.all().empty()) {
       co_await member_.news.wait();
     } else {
-      co_await with_timeout(look_for_sweeps_every, wait_for_metadata());
+      co_await with_timeout(look_for_sweeps_every, woken(member_.news));
     }
   }
-}
-
-Task<Status> IndexKeeper::wait_for_metadata() {
-  co_await member_.news.wait();
-  co_return Status();
 }
 
 Status IndexKeeper::follow_schema() {

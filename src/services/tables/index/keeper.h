@@ -27,7 +27,6 @@ class IndexKeeper {
   };
 
   Task<void> run();
-  Task<Status> wait_for_metadata();
   Status follow_schema();
   Result<bool> work_slice();
   bool is_due(const Sweep& last, uint64_t changes) const;

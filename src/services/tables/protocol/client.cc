@@ -9,8 +9,6 @@ namespace {
 
 constexpr size_t client_read_bytes = 64 << 10;
 
-Task<Result<CqlReply>> receive(OneShot<CqlReply>& answer) { co_return co_await answer.receive(); }
-
 std::vector<wire::Value> wire_values(const std::vector<CqlValue>& values) {
   std::vector<wire::Value> made;
   made.reserve(values.size());
