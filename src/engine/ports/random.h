@@ -4,6 +4,7 @@
 #include <cstdint>
 
 #include "engine/base/assert.h"
+#include "engine/base/bytes.h"
 
 namespace asterism {
 
@@ -29,5 +30,12 @@ class Random {
   /// Uniform in [0, 1).
   double unit() { return static_cast<double>(next() >> 11) * 0x1.0p-53; }
 };
+
+inline Bytes random_bytes(Random& random, size_t size) {
+  Bytes bytes;
+  while (bytes.size() < size) ByteWriter(bytes).u64_le(random.next());
+  bytes.resize(size);
+  return bytes;
+}
 
 }  // namespace asterism

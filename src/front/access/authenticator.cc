@@ -6,14 +6,6 @@
 namespace asterism {
 namespace {
 
-Bytes random_bytes(Random& random, size_t size) {
-  Bytes bytes;
-  ByteWriter out(bytes);
-  while (bytes.size() < size) out.u64_be(random.next());
-  bytes.resize(size);
-  return bytes;
-}
-
 std::unexpected<Error> not_permitted(const std::string& name) {
   return fail(ErrorCode::unauthorized, "{} is not permitted to log in", name);
 }

@@ -69,7 +69,7 @@ void Freeriders::add_machines() {
 void Freeriders::seed() {
   SwarmPeer& origin = peer(0);
   sim::SeededRandom random(simulation_.stream(1));
-  origin.store->files["film"] = swarms::random_bytes(random, shared_bytes);
+  origin.store->files["film"] = random_bytes(random, shared_bytes);
   origin.store->stamp = 1;
   std::optional<Result<swarms::Made>> made;
   const auto make = [&]() -> Task<void> {

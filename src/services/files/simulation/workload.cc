@@ -21,14 +21,6 @@ constexpr Duration local_read_patience = 20s;
 
 std::string directory_path(size_t directory) { return fmt::format("/load/{}", directory); }
 
-Bytes random_bytes(Random& random, size_t size) {
-  Bytes bytes;
-  ByteWriter out(bytes);
-  while (bytes.size() < size) out.u64_be(random.next());
-  bytes.resize(size);
-  return bytes;
-}
-
 }  // namespace
 
 FilePlan FilePlan::from(Random& random) {

@@ -1,8 +1,7 @@
 #include "services/keys/zookeeper/tree.h"
 
-#include <openssl/crypto.h>
-
 #include "engine/base/work.h"
+#include "front/access/scram.h"
 #include "services/keys/zookeeper/acl.h"
 #include "services/keys/zookeeper/defects.h"
 #include "services/keys/zookeeper/limits.h"
@@ -21,10 +20,6 @@ proto::Outcome outcome_with(Code code) {
   proto::Outcome outcome;
   outcome.set_code(std::to_underlying(code));
   return outcome;
-}
-
-bool is_same_secret(BytesView a, BytesView b) {
-  return a.size() == b.size() && CRYPTO_memcmp(a.data(), b.data(), a.size()) == 0;
 }
 
 Status reply_to_reads(Reader& reader, const proto::Reads& reads, proto::Replies& replies) {
@@ -142,7 +137,7 @@ Result<proto::Outcome> Tree::attach(const proto::Command::Attach& wanted) {
     session.set_timeout_ms(wanted.timeout_ms());
   } else {
     const auto found = sessions_.find(id);
-    if (found == sessions_.end() || !is_same_secret(found->second.password(), wanted.password()))
+    if (found == sessions_.end() || !equal_in_constant_time(found->second.password(), wanted.password()))
       return outcome_with(Code::session_expired);
     session = found->second;
   }

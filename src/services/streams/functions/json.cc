@@ -16,12 +16,6 @@ constexpr size_t containment_bytes_max = 500'000'000;
 
 bool is_container(std::string_view json) { return json_kind_of(json) >= JsonKind::array; }
 
-std::string json_string_of(std::string_view text) {
-  std::string quoted;
-  append_json_string(text, quoted);
-  return quoted;
-}
-
 int64_t count_items(std::string_view json) {
   int64_t count = 0;
   for (JsonItems items(json); items.next();) ++count;

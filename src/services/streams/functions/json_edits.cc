@@ -34,12 +34,6 @@ struct JsonContainer {
 
 bool is_json_scalar(std::string_view json) { return json_kind_of(json) < JsonKind::array; }
 
-std::string quoted_json(std::string_view text) {
-  std::string quoted;
-  append_json_string(text, quoted);
-  return quoted;
-}
-
 /// What happens at the end of a path.
 struct JsonEdit {
   enum class Kind : uint8_t { remove, replace, set, insert_before, insert_after };
@@ -68,7 +62,7 @@ SqlResult<std::string> edited_at(std::string_view json, std::span<const Value> p
   if (is_json_scalar(json)) return std::string(json);
   JsonContainer container(json);
   const auto& step = std::get<std::string>(path[0]);
-  const std::string key = quoted_json(step);
+  const std::string key = json_string_of(step);
   int64_t index = std::ranges::find(container.items, key, &JsonItem::key) - container.items.begin();
   if (!container.is_object) {
     const auto number = parse_integer(Type::int4, step);
@@ -111,7 +105,7 @@ SqlResult<Value> json_without(const Function& self, Arguments in) {
   } else {
     std::set<std::string, std::less<>> keys;
     for (const Value& key : self.parameters[1] == Type::text ? std::span(&in[1], 1) : std::span(elements_of(in[1])))
-      if (!is_null(key)) keys.insert(quoted_json(std::get<std::string>(key)));
+      if (!is_null(key)) keys.insert(json_string_of(std::get<std::string>(key)));
     std::erase_if(container.items,
                   [&](const JsonItem& item) { return keys.contains(container.is_object ? item.key : item.value); });
   }

@@ -208,6 +208,12 @@ void append_json_string(std::string_view text, std::string& out) {
   out += '"';
 }
 
+std::string json_string_of(std::string_view text) {
+  std::string quoted;
+  append_json_string(text, quoted);
+  return quoted;
+}
+
 JsonKind json_kind_of(std::string_view json) {
   if (json.starts_with('{')) return JsonKind::object;
   if (json.starts_with('[')) return JsonKind::array;

@@ -15,6 +15,7 @@ SqlResult<std::string> parse_jsonb(std::string_view text);
 
 /// In quotes, with the escapes of the canonical text.
 void append_json_string(std::string_view text, std::string& out);
+std::string json_string_of(std::string_view text);
 
 // What follows takes canonical text.
 

@@ -75,13 +75,6 @@ struct PeerContext {
   Instant now() const { return ports.executor.now(); }
 };
 
-inline Bytes random_bytes(Random& random, size_t size) {
-  Bytes bytes;
-  while (bytes.size() < size) ByteWriter(bytes).u64_le(random.next());
-  bytes.resize(size);
-  return bytes;
-}
-
 /// For the simulator: a nanosecond for each byte.
 inline Duration hashing_cost(size_t bytes) { return Duration(bytes); }
 

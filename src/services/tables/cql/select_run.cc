@@ -35,8 +35,6 @@ std::unexpected<wire::ErrorResponse> bad_paging_state() {
       wire::ErrorResponse{wire::CqlErrorCode::protocol_error, "Invalid value for the paging state", {}});
 }
 
-/// The four bytes that a table's storage keys start with.
-
 Answer<uint32_t> evaluate_limit(const Expression& expression, const Bindings& bindings, const char* name) {
   TRY(wire::Value value, expression.evaluate(bindings));
   if (value.kind == wire::Value::Kind::unset) return UINT32_MAX;

@@ -176,7 +176,9 @@ std::vector<Slice> intersect(const std::vector<Slice>& a, const std::vector<Slic
   return both;
 }
 
-Answer<void> fixed_prefixes(const WherePlan& where, const Bindings& bindings, ClusteringKeys& found) {
+}  // namespace
+
+Answer<void> clustering_keys(const WherePlan& where, const Bindings& bindings, ClusteringKeys& found) {
   if (where.clustering.empty()) {
     found.emplace_back();
     return {};
@@ -207,11 +209,9 @@ Answer<void> fixed_prefixes(const WherePlan& where, const Bindings& bindings, Cl
   return {};
 }
 
-}  // namespace
-
 Answer<tables::Slices> clustering_slices(const WherePlan& where, const Bindings& bindings) {
   ClusteringKeys prefixes;
-  TRY_STATUS(fixed_prefixes(where, bindings, prefixes));
+  TRY_STATUS(clustering_keys(where, bindings, prefixes));
   std::vector<Slice> slices;
   for (const Bytes& prefix : prefixes) slices.push_back(slice_of_prefix(prefix));
   for (const Restriction& condition : where.clustering) {
@@ -233,10 +233,6 @@ Answer<tables::Slices> clustering_slices(const WherePlan& where, const Bindings&
     }
   }
   return joined;
-}
-
-Answer<void> clustering_keys(const WherePlan& where, const Bindings& bindings, ClusteringKeys& found) {
-  return fixed_prefixes(where, bindings, found);
 }
 
 Answer<TokenRange> token_range(const WherePlan& where, const Bindings& bindings) {
