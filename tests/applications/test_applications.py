@@ -335,6 +335,6 @@ def test_logs_are_followed(cluster):
 def test_code_is_run_only_with_the_folders_secret(cluster):
     for action in "deploy", "rollback", "start", "listen", "remove", "call", "state":
         assert post(cluster, 0, action, auth=(), name="counter").status_code == 403
-    assert "the member force is unknown" in post(cluster, 0, "stop", name="counter", force=True).json()["error"]
+    assert "the parameter force is unknown" in post(cluster, 0, "stop", name="counter", force=True).json()["error"]
     assert "an application's name" in refusal(cluster, "deploy", written(cluster, "Upper", "return {}"))
     assert command("verify", "--data", cluster.data).returncode == 0

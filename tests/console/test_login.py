@@ -56,7 +56,7 @@ def test_users_act_in_their_own_names(guarded):
     assert post(guarded, admin, "/files/directory", {"path": "/letters/sent"}) == (200, {})
     assert post(guarded, grace, "/files/list", {"path": "/letters"})[1]["entry"]["owner"] == "grace"
     assert "grace may not" in post(guarded, grace, "/files/directory", {"path": "/letters/sent/old"})[1]
-    assert post(guarded, grace, "/files/list", {"path": "/"}, Origin="http://evil.example")[0] == 409
+    assert post(guarded, grace, "/files/list", {"path": "/"}, Origin="http://evil.example")[0] == 403
 
     mine, ask = ({"id": 1, "method": method, "params": []} for method in ("evm_mine", "eth_blockNumber"))
     assert post(guarded, "grace:wrong", "/ledgers/ethereum/change", mine)[0] == 401

@@ -1,7 +1,6 @@
 #include "front/service/json_router.h"
 
 #include <algorithm>
-#include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
 
 #include "engine/base/utf8.h"
@@ -46,10 +45,6 @@ int usual_status_of(const Error& error) {
   return std::ranges::count(transient, error.code) > 0 ? 503 : 400;
 }
 
-std::string usual_unknown_member(std::string_view name) {
-  return fmt::format("the parameter {} is unknown, or has the wrong type", percent_encode(name));
-}
-
 bool is_from_own_page(const HttpRequest& request, std::string_view type) {
   const std::string* sent = request.header("Content-Type");
   return is_same_origin(request) && sent != nullptr && sent->starts_with(type);
@@ -60,24 +55,20 @@ HttpResponse json_error(int status, std::string_view message) {
 }
 
 HttpResponse JsonRouter::refusal(const Error& error) const {
-  json::object body{{"error", to_utf8(error.message)}};
-  if (dialect_.tells_code) body["code"] = to_string(error.code);
+  const json::object body{{"error", to_utf8(error.message)}, {"code", to_string(error.code)}};
   return HttpResponse::json(dialect_.status_of(error), json::serialize(body));
 }
 
 Result<json::object> JsonRouter::read_body(const JsonRoute& route, BytesView text) const {
-  json::error_code malformed;
-  json::value body = json::parse(text, malformed);
-  if (malformed) return fail(ErrorCode::invalid_argument, fmt::runtime(dialect_.malformed), malformed.message());
-  if (!body.is_object()) return fail(ErrorCode::invalid_argument, "{}", dialect_.no_object);
-  if (dialect_.unknown_member == nullptr) return std::move(body.get_object());
-  for (const auto& member : body.get_object()) {
-    const std::string_view name = member.key();
-    const auto known = std::ranges::find(route.members, name, &JsonMember::name);
-    if (known == route.members.end() || !has_json_type(member.value(), known->type))
-      return fail(ErrorCode::invalid_argument, "{}", dialect_.unknown_member(name));
+  std::optional<json::object> body = parse_json_object(text);
+  if (!body) return fail(ErrorCode::invalid_argument, "the body is no JSON object");
+  for (const auto& [name, value] : *body) {
+    const auto known = std::ranges::find(route.members, std::string_view(name), &JsonMember::name);
+    if (dialect_.checks_members && (known == route.members.end() || !has_json_type(value, known->type)))
+      return fail(ErrorCode::invalid_argument, "the parameter {} is unknown, or has the wrong type",
+                  percent_encode(name));
   }
-  return std::move(body.get_object());
+  return std::move(*body);
 }
 
 template <class Answer>
@@ -94,9 +85,8 @@ Task<HttpResponse> JsonRouter::respond(Task<Result<Answer>> handling) const {
 
 Task<HttpResponse> JsonRouter::serve(const JsonRoute& route, const Handler& handler, HttpRequest request) const {
   const bool has_body = route.method != HttpMethod::get;
-  if (has_body && dialect_.checks_origin_only && !is_same_origin(request))
-    co_return HttpResponse::text(403, "only pages of this server may do this\n");
-  if (has_body && !dialect_.checks_origin_only && !is_from_own_page(request)) co_return refusal(dialect_.foreign);
+  if (has_body && !(dialect_.checks_origin_only ? is_same_origin(request) : is_from_own_page(request)))
+    co_return json_error(403, "only pages of this node may do this, with application/json");
   auto sender = co_await (route.proven ? guard_->proven_sender(request) : guard_->sender(request));
   if (!sender) co_return std::move(sender).error();
   if (route.superuser)

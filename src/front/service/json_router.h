@@ -40,22 +40,14 @@ struct JsonCall {
 
 /// 503 if a retry may succeed; 403, 404 and 409 for unauthorized, not_found and already_exists; else 400.
 int usual_status_of(const Error& error);
-std::string usual_unknown_member(std::string_view name);
 
-/// Where released routes answer differently from one another. A new service takes the defaults.
+/// Where the routes of a service depart from the defaults.
 struct JsonDialect {
   int (*status_of)(const Error&) = usual_status_of;
-  /// An error is answered as {"error": its message, "code": its name}, or without the code.
-  bool tells_code = true;
-  /// For a request that fails is_from_own_page().
-  Error foreign{ErrorCode::unauthorized, "only pages of this node may do this, with application/json"};
-  /// Any Content-Type is accepted, and another origin is refused in plain text.
+  /// Any Content-Type is accepted.
   bool checks_origin_only = false;
-  /// The messages of invalid_argument. In `malformed`, {} stands for the parser's reason.
-  std::string_view malformed = "the body is no JSON object";
-  std::string_view no_object = "the body is no JSON object";
-  /// Also for a member of the wrong type. Null: members are not checked.
-  std::string (*unknown_member)(std::string_view name) = usual_unknown_member;
+  /// A member that the route does not name, or that has another type, is refused.
+  bool checks_members = true;
 };
 
 /// Checks a request's origin, sender and body, in this order, and then calls the handler.
@@ -68,9 +60,10 @@ class JsonRouter {
   using Handler = std::variant<HandlerOf<boost::json::object>, HandlerOf<Bytes>, HandlerOf<HttpResponse>>;
 
   /// The guard must outlive the routes; the router need not.
-  explicit JsonRouter(HttpGuard& guard, JsonDialect dialect = {}) : guard_(&guard), dialect_(std::move(dialect)) {}
+  explicit JsonRouter(HttpGuard& guard, JsonDialect dialect = {}) : guard_(&guard), dialect_(dialect) {}
 
   ServiceRoute route(JsonRoute route, Handler handler) const;
+  /// {"error": its message, "code": its name}
   HttpResponse refusal(const Error& error) const;
 
  private:

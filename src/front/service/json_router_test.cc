@@ -90,7 +90,7 @@ TEST_F(JsonRouterTest, OtherPagesAndFormsAreRefusedBeforeTheBodyIsRead) {
   EXPECT_TRUE(ask(post("{", elsewhere)).starts_with("403 {"));
   EXPECT_TRUE(ask(post("{}", {}, "text/plain")).starts_with("403 {"));
   dialect.checks_origin_only = true;
-  EXPECT_EQ(ask(post("{}", elsewhere)), "403 only pages of this server may do this\n");
+  EXPECT_TRUE(ask(post("{}", elsewhere)).starts_with("403 {"));
   EXPECT_EQ(handled, 0);
   EXPECT_EQ(ask(post("{}", {}, "text/plain")), "200 {}");
 }
@@ -119,16 +119,10 @@ TEST_F(JsonRouterTest, OnlyErrorsThatMayPassAre503) {
   }
 }
 
-TEST_F(JsonRouterTest, ADialectKeepsReleasedAnswers) {
-  dialect = {.status_of = [](const Error&) { return 409; },
-             .tells_code = false,
-             .foreign = {ErrorCode::invalid_argument, "foreign"},
-             .malformed = "malformed: {}",
-             .no_object = "no object",
-             .unknown_member = nullptr};
-  EXPECT_EQ(ask(post("{}", elsewhere)), R"(409 {"error":"foreign"})");
-  EXPECT_EQ(ask(post("{")), R"(409 {"error":"malformed: incomplete JSON"})");
-  EXPECT_EQ(ask(post("[]")), R"(409 {"error":"no object"})");
+TEST_F(JsonRouterTest, ADialectChoosesStatusesAndMayTakeAnyMember) {
+  dialect = {.status_of = [](const Error&) { return 409; }, .checks_members = false};
+  EXPECT_TRUE(ask(post("{}", elsewhere)).starts_with("403 {"));
+  EXPECT_EQ(ask(post("[]")), R"(409 {"error":"the body is no JSON object","code":"invalid_argument"})");
   EXPECT_EQ(ask(post(R"({"t":1,"other":2})")), R"(200 {"t":1,"other":2})");
 }
 

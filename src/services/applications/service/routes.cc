@@ -22,16 +22,6 @@ int application_status_of(const Error& error) {
   return error.code == invalid_argument || error.code == too_large || error.code == not_found ? 409 : 503;
 }
 
-constexpr std::string_view no_plain_object = "the request must be a JSON object, without a query";
-
-JsonDialect application_dialect() {
-  return {.status_of = application_status_of,
-          .checks_origin_only = true,
-          .malformed = "malformed JSON: {}",
-          .no_object = no_plain_object,
-          .unknown_member = [](std::string_view name) { return fmt::format("the member {:.64} is unknown", name); }};
-}
-
 Term member_of(const Term& map, std::string_view name) {
   const Term* found = map.find(name);
   return found != nullptr ? *found : Term();
@@ -93,7 +83,7 @@ std::vector<ServiceRoute> Routes::all() {
   const std::map<std::string_view, std::string_view> audited_actions{
       {"deploy", "DEPLOY APPLICATION"}, {"rollback", "ROLL BACK APPLICATION"}, {"start", "START APPLICATION"},
       {"stop", "STOP APPLICATION"},     {"move", "MOVE APPLICATION"},          {"remove", "REMOVE APPLICATION"}};
-  const JsonRouter router(context_.http_guard, application_dialect());
+  const JsonRouter router(context_.http_guard, {.status_of = application_status_of, .checks_origin_only = true});
   std::vector<ServiceRoute> routes{
       router.route({.path = "/applications", .method = HttpMethod::get}, std::bind_front(&Routes::list, this))};
   for (const Action& action : actions) {
@@ -115,7 +105,7 @@ Task<Result<Bytes>> Routes::serve(const Action& action, JsonCall& call) {
                         [&] { body = term_from_json(call.request.body); });
   if (!node_) co_return fail(ErrorCode::unavailable, "this node runs no applications");
   CO_TRY(asked.body, std::move(body));
-  if (!call.request.query.empty()) co_return fail(ErrorCode::invalid_argument, "{}", no_plain_object);
+  if (!call.request.query.empty()) co_return fail(ErrorCode::invalid_argument, "the request must have no query");
   asked.name = member_of(asked.body, "name").text();
   const std::string_view application = action.path == "call" ? application_of(asked.name) : asked.name;
   CO_TRY_STATUS(check_application_name(application));

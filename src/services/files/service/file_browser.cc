@@ -11,10 +11,6 @@ namespace json = boost::json;
 
 namespace {
 
-Error foreign_page(std::string_view type) {
-  return {ErrorCode::invalid_argument, fmt::format("only pages of this node may do this, with {}", type)};
-}
-
 json::object to_json(std::string_view name, const Names::Entry& entry) {
   const bool is_directory = entry.kind == Names::Kind::directory;
   return {{"name", name},
@@ -145,8 +141,8 @@ Task<Result<HttpResponse>> FileBrowser::remove(Order order) {
 }
 
 Task<Result<HttpResponse>> FileBrowser::write(HttpRequest request) {
-  constexpr std::string_view type = "application/octet-stream";
-  if (!is_from_own_page(request, type)) co_return fail(foreign_page(type));
+  if (!is_from_own_page(request, "application/octet-stream"))
+    co_return json_error(403, "only pages of this node may do this, with application/octet-stream");
   const std::string* path = request.parameter("path");
   const std::string* replace = request.parameter("replace");
   const Files::Creation creation{.replace = replace != nullptr && *replace == "true"};
@@ -157,9 +153,8 @@ Task<Result<HttpResponse>> FileBrowser::write(HttpRequest request) {
 }
 
 std::vector<ServiceRoute> FileBrowser::routes() {
-  const JsonRouter router(context_.http_guard, {.status_of = [](const Error&) { return 409; },
-                                                .foreign = foreign_page("application/json"),
-                                                .unknown_member = nullptr});
+  const JsonRouter router(context_.http_guard,
+                          {.status_of = [](const Error&) { return 409; }, .checks_members = false});
   const auto route = [&](std::string path, Handler handler) {
     return router.route({.path = std::move(path)},
                         [this, handler](JsonCall& call) { return (this->*handler)(read_order(call)); });

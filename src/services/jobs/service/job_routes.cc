@@ -44,8 +44,7 @@ bool may_see(const std::optional<Principal>& sender, const auto& job) {
 }  // namespace
 
 std::vector<ServiceRoute> JobRoutes::routes() {
-  const auto not_understood = [](std::string_view name) { return fmt::format("\"{}\" is not understood", name); };
-  const JsonRouter router(context_.http_guard, {.tells_code = false, .unknown_member = not_understood});
+  const JsonRouter router(context_.http_guard);
   const auto route = [&](JsonRoute where, auto handler) {
     return router.route(std::move(where), [this, handler](const JsonCall& call) -> Task<Result<Bytes>> {
       if (Status reachable = group_.check_majority(); !reachable)

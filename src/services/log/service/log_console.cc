@@ -47,16 +47,7 @@ std::unexpected<Error> unreadable(LogError error) {
   return fail(ErrorCode::unavailable, "the partition changed while it was read: try again");
 }
 
-constexpr std::string_view no_topic_named = "send JSON with the topic's name";
-
-JsonDialect log_dialect() {
-  return {.status_of = [](const Error& error) { return error.code == ErrorCode::unauthorized ? 403 : 409; },
-          .tells_code = false,
-          .foreign = {ErrorCode::invalid_argument, std::string(no_topic_named)},
-          .malformed = no_topic_named,
-          .no_object = no_topic_named,
-          .unknown_member = nullptr};
-}
+int log_status_of(const Error& error) { return error.code == ErrorCode::unauthorized ? 403 : 409; }
 
 /// None where the body lacks it. Errors: invalid_argument.
 Result<std::optional<uint64_t>> optional_number(const JsonCall& call, std::string_view key) {
@@ -75,7 +66,7 @@ LogConsole::LogConsole(PartitionedLog& log, LogReport& report) : log_(log), repo
 }
 
 std::vector<ServiceRoute> LogConsole::routes() {
-  const JsonRouter router(log_.context().http_guard, log_dialect());
+  const JsonRouter router(log_.context().http_guard, {.status_of = log_status_of, .checks_members = false});
   const auto named = [this](Handler handler) { return std::bind_front(&LogConsole::serve_named, this, handler); };
   return {router.route({.path = "/log", .method = HttpMethod::get}, std::bind_front(&LogConsole::list, this)),
           router.route({.path = "/log/topic"}, named(&LogConsole::topic)),
@@ -91,7 +82,8 @@ std::vector<ServiceRoute> LogConsole::routes() {
 
 Task<Result<json::object>> LogConsole::serve_named(Handler handler, const JsonCall& call) {
   const json::value* name = call.body.if_contains("name");
-  if (name == nullptr || !name->is_string()) co_return fail(ErrorCode::invalid_argument, "{}", no_topic_named);
+  if (name == nullptr || !name->is_string())
+    co_return fail(ErrorCode::invalid_argument, "send JSON with the topic's name");
   co_return co_await (this->*handler)(call);
 }
 
