@@ -223,7 +223,7 @@ class Load:
             assert [number for number in first_deliveries if number in confirmed] == confirmed
 
 
-@pytest.mark.long(seconds=300, alone=True)
+@pytest.mark.extra(seconds=300)
 def test_three_nodes_grow_to_24_under_load_and_kills(tmp_path):
     def add_node():
         added = command("node", "add", "--json", "--data", cluster.data, timeout=600)

@@ -19,7 +19,7 @@ from cql import connect as connect_to_tables
 from history import judge
 from keys import connect, connect_to_slots, primary
 
-pytestmark = pytest.mark.long(seconds=190)
+pytestmark = pytest.mark.long(seconds=150)
 
 REQUESTS_PER_KEY, INCREMENTS_PER_COUNTER = 200, 31
 ACCOUNTS = [f"{{bank}}{number}" for number in range(4)]
@@ -270,8 +270,9 @@ def test_a_million_members_cost_a_logarithm(tmp_path):
         assert all(large[name] < 10 * small[name] + 1000 * (name == "DEL") for name in small) and peak <= 256
 
 
-def test_ten_times_the_memory(tmp_path):
-    count = 10 * 256 * 1024
+@pytest.mark.parametrize("times", [2, pytest.param(10, marks=pytest.mark.extra(seconds=400, prints=True))])
+def test_more_data_than_memory(tmp_path, times):
+    count = times * 256 * 1024
     with Cluster(tmp_path / "data", nodes=1) as cluster:
         began, node = time.monotonic(), cluster.nodes[0]
         pipe = ["redis-cli", "-h", node["address"], "-p", str(node["redis"]), "--pipe"]

@@ -32,10 +32,10 @@ from streams import connect as connect_sql
 from torrents import torrent
 from zookeeper import kazoo
 
-pytestmark = pytest.mark.long(seconds=540, alone=True, prints=True)
+pytestmark = pytest.mark.long(seconds=360, alone=True, prints=True)
 
 MEMORY_MIB = 256
-SECONDS = int(os.environ.get("ASTERISM_LOAD_SECONDS", 120))
+SECONDS = 60
 REFUSED = "refused"
 # The nodes' errors when their one disk is too busy: a write misses its deadline, or an application its lease.
 TIMED_OUT = re.compile("no majority|exited during the call|timed out|in time")

@@ -1,4 +1,4 @@
-"""S3 at size: an object of 5 GB, and the space of abandoned uploads."""
+"""S3 at size: an object of up to 5 GB, and the space of abandoned uploads."""
 
 import hashlib
 import http.client
@@ -9,7 +9,7 @@ import pytest
 from cluster import Cluster, peak_resident_mb, resident_mb, wait_until
 from s3 import MIB, Endpoint
 
-pytestmark = pytest.mark.long(seconds=240, prints=True)
+pytestmark = pytest.mark.long(seconds=170, prints=True)
 
 
 @pytest.fixture
@@ -18,8 +18,9 @@ def node(tmp_path):
         yield running
 
 
-def test_five_gigabytes_pass_in_little_memory(node):
-    block, blocks, digest = os.urandom(1_000_000), 5000, hashlib.md5()
+@pytest.mark.parametrize("blocks", [1000, pytest.param(5000, marks=pytest.mark.extra(seconds=100, prints=True))])
+def test_gigabytes_pass_in_little_memory(node, blocks):
+    block, digest = os.urandom(1_000_000), hashlib.md5()
     endpoint, pid = Endpoint(node), node.nodes[0]["pid"]
     endpoint.boto().create_bucket(Bucket="large")
     before = resident_mb(pid)

@@ -9,13 +9,11 @@ import pytest
 
 from cluster import ROOT, Cluster, peak_resident_mb
 
-pytestmark = pytest.mark.long(seconds=400, prints=True)
+pytestmark = pytest.mark.long(seconds=130, prints=True)
 
 BUILD = pathlib.Path(os.environ.get("ASTERISM_BUILD", ROOT / "build" / "release"))
-FILES = int(os.environ.get("ASTERISM_FILES", 300_000))
 CLIENTS = 96
-# An empty node needs 35 MB, and a million files may raise that to 300.
-MEMORY_MB = 35 + 265 * FILES / 1e6
+EMPTY_NODE_MB, MILLION_FILES_MB = 35, 265
 PAGE_MS = 500
 
 
@@ -25,17 +23,18 @@ def load(*arguments: object) -> dict[str, float]:
     return found
 
 
-def test_files_are_created_and_listed_in_bounded_memory(tmp_path: pathlib.Path) -> None:
+@pytest.mark.parametrize("files", [100_000, pytest.param(1_000_000, marks=pytest.mark.extra(seconds=1000, prints=True))])
+def test_files_are_created_and_listed_in_bounded_memory(tmp_path: pathlib.Path, files: int) -> None:
     subprocess.run(["cmake", "--build", BUILD, "--target", "files_load"], check=True, capture_output=True)
     with Cluster(tmp_path / "data") as cluster:
         servers = [f"{node['address']}:{node['hdfs']}" for node in cluster.nodes]
-        made = load("fill", ",".join(servers), "/files", FILES, 1, CLIENTS)
+        made = load("fill", ",".join(servers), "/files", files, 1, CLIENTS)
         print(f"  {made['ops_s']:,.0f} files/s, p99 {made['p99_ms']:.0f} ms")
-        assert made["operations"] == FILES
+        assert made["operations"] == files
         found = load("list", servers[0], "/files/0")
         listed, slowest = found["entries"], found["p99_ms"]
         memory = [peak_resident_mb(node["pid"]) for node in cluster.nodes]
         print(f"  slowest page {slowest:.0f} ms; at most {', '.join(f'{mb:.0f}' for mb in memory)} MB")
-        assert listed == FILES
+        assert listed == files
         assert slowest < PAGE_MS
-        assert max(memory) <= MEMORY_MB
+        assert max(memory) <= EMPTY_NODE_MB + MILLION_FILES_MB * files / 1e6

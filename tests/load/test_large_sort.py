@@ -1,6 +1,5 @@
-"""A sort of 2 GB (ASTERISM_SORT_MB) on nodes with 100 MiB of memory."""
+"""A sort of up to 2 GB on nodes with 100 MiB of memory."""
 
-import os
 import pathlib
 import random
 import sys
@@ -12,18 +11,18 @@ sys.path.insert(0, str(pathlib.Path(__file__).parents[1] / "jobs"))
 from cluster import Cluster, peak_resident_mb
 from jobs import Jobs
 
-pytestmark = pytest.mark.long(seconds=250, prints=True)
+pytestmark = pytest.mark.long(seconds=70, prints=True)
 
-MEGABYTES = int(os.environ.get("ASTERISM_SORT_MB", 2000))
 MEMORY_MIB = 100
 
 
-def test_memory_does_not_grow_with_the_input(tmp_path):
+@pytest.mark.parametrize("megabytes", [500, pytest.param(2000, marks=pytest.mark.extra(seconds=200, prints=True))])
+def test_memory_does_not_grow_with_the_input(tmp_path, megabytes):
     numbers, checksum = random.Random(1), 0
 
     def pieces():
         nonlocal checksum
-        for _ in range(MEGABYTES):
+        for _ in range(megabytes):
             lines = [b"%020x%s" % (numbers.getrandbits(80), b"-" * 79) for _ in range(10_000)]
             checksum += sum(map(hash, lines))
             yield b"\n".join(lines) + b"\n"
@@ -31,7 +30,7 @@ def test_memory_does_not_grow_with_the_input(tmp_path):
     def peaks():
         return [int(peak_resident_mb(node["pid"])) for node in cluster.nodes]
 
-    with Cluster(tmp_path / "data", nodes=int(os.environ.get("ASTERISM_SORT_NODES", 3)), memory=MEMORY_MIB) as cluster:
+    with Cluster(tmp_path / "data", memory=MEMORY_MIB) as cluster:
         jobs = Jobs(cluster, tmp_path)
         jobs.put("/in", pieces())
         before = peaks()

@@ -1,4 +1,4 @@
-"""A node keeps to its memory whatever its tables hold: here twenty times as much."""
+"""A node keeps to its memory whatever its tables hold, here five or twenty times as much."""
 
 import base64
 import os
@@ -10,16 +10,18 @@ from cluster import ASTERISM, Cluster, peak_resident_mb
 from cql import connect, keyspace
 from flood import Flood
 
-pytestmark = pytest.mark.long(seconds=400, prints=True)
+pytestmark = pytest.mark.long(seconds=110, prints=True)
 
 MEMORY_MB = 256
-ROWS, VALUE = 5_200_000, 1000
+VALUE = 1000
 
 
-def test_twenty_times_the_memory(tmp_path):
+@pytest.mark.parametrize("times", [5, pytest.param(20, marks=pytest.mark.extra(seconds=300, prints=True))])
+def test_tables_larger_than_the_memory(tmp_path, times):
+    rows = times * 260_000
     path = tmp_path / "rows.csv"
     with open(path, "wb") as file:
-        for i in range(ROWS):
+        for i in range(rows):
             file.write(b"%d,%d,%b\n" % (i // 100, i, base64.b64encode(os.urandom(VALUE * 3 // 4))))
     with Cluster(tmp_path / "data", nodes=1, memory=MEMORY_MB) as cluster:
         driver = connect(cluster)
@@ -35,11 +37,11 @@ def test_twenty_times_the_memory(tmp_path):
         told("empty")
         subprocess.run([ASTERISM, "import", "large.t", str(path), "--columns", "p,k,v", "--data", str(cluster.data)], check=True)
         path.unlink()
-        told(f"{ROWS * VALUE / 1e9:.1f} GB written")
+        told(f"{rows * VALUE / 1e9:.1f} GB written")
         for what, statement in (("partitions read", "SELECT v FROM large.t WHERE p = ?"),
                                 ("ranges read", "SELECT v FROM large.t WHERE token(p) >= ? LIMIT 1000"),
                                 ("rows written over", "INSERT INTO large.t (p, k, v) VALUES (?, ?, 'new')")):
-            flood = Flood(*server, [statement], connections=4, pipeline=8, keys=ROWS // 100)
+            flood = Flood(*server, [statement], connections=4, pipeline=8, keys=rows // 100)
             flood.run(10)
             flood.close()
             assert flood.latencies and not flood.errors, flood.errors

@@ -19,7 +19,7 @@ from cluster import SMALL_DISK_MB, Cluster, command, nodes_agree, peak_resident_
 from emergency import damage_log
 from kafka_clients import Confluent, bootstrap
 
-pytestmark = pytest.mark.long(seconds=350)
+pytestmark = pytest.mark.long(seconds=220)
 
 SOON = {"max.compaction.lag.ms": "500", "segment.bytes": "100000"}
 
@@ -215,8 +215,9 @@ def test_a_partition_is_compacted_on_a_disk_without_room_for_its_copy(small_disk
             assert compact_after(range(step, keys, 40))[-1][0] == keys + 1000 * (step + 1) - 1
 
 
-def test_fifteen_million_records_of_a_million_keys(tmp_path):
-    keys, records = 1_000_000, 15_000_000
+@pytest.mark.parametrize("records", [5_000_000, pytest.param(50_000_000, marks=pytest.mark.extra(seconds=700, prints=True))])
+def test_many_records_of_a_million_keys(tmp_path, records):
+    keys = 1_000_000
     with Cluster(tmp_path / "data") as cluster:
         create(cluster, "large", {})
         writer = Writer(cluster, "large", **{"linger.ms": 20})

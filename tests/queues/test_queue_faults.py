@@ -196,9 +196,10 @@ def test_a_backlog_is_written_twice_and_its_disk_comes_back_without_other_data(t
         assert ready(connection.channel(), "other") == 1000 * other_mb
 
 
-@pytest.mark.long(seconds=200, alone=True, prints=True)
-def test_a_backlog_costs_neither_memory_nor_speed(tmp_path):
-    messages, sample = 2_000_000, 100_000
+@pytest.mark.parametrize("messages", [pytest.param(500_000, marks=pytest.mark.long(seconds=60, alone=True)),
+                                      pytest.param(2_000_000, marks=pytest.mark.extra(seconds=200, prints=True))])
+def test_a_backlog_costs_neither_memory_nor_speed(tmp_path, messages):
+    sample = 100_000
     with Cluster(tmp_path / "data") as cluster:
         connection = connect(cluster, heartbeat=0)
         channel = connection.channel()

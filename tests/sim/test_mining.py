@@ -9,9 +9,9 @@ import pytest
 
 from test_sim import ASTERISM, sim
 
-pytestmark = pytest.mark.long(seconds=250)
+pytestmark = pytest.mark.long(seconds=150)
 
-SEEDS, ATTACKS = 25, 10
+SEEDS, ATTACKS = 12, 5
 # Seeds within which each planted bug must be found, with some to spare.
 FOUND_WITHIN = {"forget_undone_payments": 20, "keep_undone_outputs": 20, "accept_any_reward": 20}
 

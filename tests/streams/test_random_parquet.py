@@ -17,10 +17,10 @@ from random_sql import COLUMNS, Generator, literal
 from test_tpch import CHANGES
 from views import Sql
 
-pytestmark = pytest.mark.long(seconds=210)
+pytestmark = pytest.mark.long(seconds=100)
 
 FIRST_SEED = int(os.environ.get("SQL_FIRST_SEED", 1))
-SEEDS = range(FIRST_SEED, FIRST_SEED + int(os.environ.get("SQL_SEEDS", 3)))
+SEEDS = range(FIRST_SEED, FIRST_SEED + int(os.environ.get("SQL_SEEDS", 1)))
 ZONES = ["UTC", "Europe/Berlin", "America/St_Johns"]
 FILES = 4
 

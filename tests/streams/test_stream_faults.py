@@ -158,9 +158,10 @@ def blob_of(choose):
     return choose.randbytes(1000).hex()
 
 
-@pytest.mark.long(seconds=200, prints=True)
-def test_a_join_has_ten_times_more_state_than_the_memory(tmp_path):
-    memory_mib, count, choose = 128, 350_000, random.Random(1)
+@pytest.mark.parametrize("times", [pytest.param(3, marks=pytest.mark.long(seconds=70)),
+                                   pytest.param(10, marks=pytest.mark.extra(seconds=200, prints=True))])
+def test_a_join_has_more_state_than_the_memory(tmp_path, times):
+    memory_mib, count, choose = 128, times * 35_000, random.Random(1)
     with Cluster(tmp_path / "data", 1, OTHER_PORT_OFFSET, memory=memory_mib) as cluster, Sql(cluster) as sql:
         for side in "lefts", "rights":
             sql(f"CREATE TABLE {side} (id int, blob text) WITH (topic = '{side}')")
@@ -172,4 +173,4 @@ def test_a_join_has_ten_times_more_state_than_the_memory(tmp_path):
         assert sql.current("pairs") == [(count, 4000 * count)]
         (stored,), peak_mb = sql.status("pairs", "disk_bytes"), peak_resident_mb(cluster.nodes[0]["pid"])
         print(f"{stored >> 20} MiB of state in {time.monotonic() - began:.0f} s, with a peak of {peak_mb:.0f} MB")
-        assert stored >= 10 * memory_mib << 20 and peak_mb < 1.5 * memory_mib
+        assert stored >= times * memory_mib << 20 and peak_mb < 1.5 * memory_mib
