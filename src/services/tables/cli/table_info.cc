@@ -63,7 +63,7 @@ Result<TableColumn> column_of(const SystemRow& row, const tables::UserTypes& typ
   return column;
 }
 
-void add_node(const SystemRow& row, ClientRing& ring) {
+void add_ring_node(const SystemRow& row, ClientRing& ring) {
   if (!row[0] || !row[1] || row[1]->size() != 4) return;
   for (const std::string& text : list_of_texts(row[2]))
     if (const auto token = parse_as<int64_t>(text)) ring.tokens.emplace_back(*token, ring.nodes.size());
@@ -185,7 +185,7 @@ Task<Result<ClientRing>> read_ring(CqlClient& client, std::vector<Address> named
   CO_TRY(auto peers, co_await client.query_all("SELECT native_address, native_port, tokens FROM system.peers_v2",
                                                deadline, options));
   std::ranges::move(peers, std::back_inserter(rows));
-  for (const SystemRow& row : rows) add_node(row, ring);
+  for (const SystemRow& row : rows) add_ring_node(row, ring);
   std::ranges::sort(ring.tokens);
   if (ring.nodes.empty())
     co_return fail(ErrorCode::unavailable, "the node knows no cluster yet: try again in a moment");
