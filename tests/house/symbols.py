@@ -39,7 +39,8 @@ PURE_C = {
     "ec_encode_data", "ec_init_tables", "gf_gen_cauchy1_matrix", "gf_invert_matrix", "gf_mul",
 }
 PURE_C_FORM = re.compile(r"__cxa_(?!thread_atexit)\w+|XXH3_\w+|XXH64\w*|XXH128\w*|XXH_\w+|__asan_\w+|__ubsan_\w+|"
-                         r"BN_\w+|EC_\w+|__gmpz_\w+|secp256k1_\w+|"  # arithmetic of OpenSSL, GMP and libsecp256k1
+                         r"BN_\w+|EC_\w+|__gmp[nz]_\w+|secp256k1_\w+|"  # arithmetic of OpenSSL, GMP and libsecp256k1
+                         r"__gmp_get_memory_functions|"  # gmpxx frees its texts with them
                          r"EVP_(CIPHER_CTX_|Cipher|DigestSign|DigestVerify|MD_)\w*|"
                          r"EVP_PKEY_(CTX_free|CTX_new|derive\w*|free|get_\w+|new_raw_\w+)|"
                          r"__real__ZN7rocksdb\w+|"  # the two functions of RocksDB that storage/failed_reads.h wraps
