@@ -24,19 +24,23 @@ Tracking::Tracking(const ServiceContext& context, Subscribers& subscribers, cons
       subscribers_(subscribers),
       all_clients_(clients) {
   member_.rpc.handle(delivery_rpc, [this](RpcRequest request) -> Task<Result<Bytes>> {
-    if (!clients_.empty()) co_await subscribers_.await_delivery(ByteReader(request.payload).varint());
+    if (!clients_.empty()) co_await await_sent(ByteReader(request.payload).varint());
     co_return Bytes();
   });
 }
 
+Task<void> Tracking::await_sent(uint64_t version) {
+  co_await subscribers_.await_delivery(version);
+  // A connection sends its output at the end of the loop's turn, and the write's reply must not overtake it.
+  co_await yield_now();
+}
+
 Task<void> Tracking::await_delivery(uint64_t version) {
-  if (!clients_.empty()) co_await subscribers_.await_delivery(version);
+  if (!clients_.empty()) co_await await_sent(version);
   std::vector<NodeId> cores = member_.cluster.nodes_of_machine(member_.options.self);
   std::erase_if(cores, [&](NodeId core) { return core == member_.options.self || !member_.liveness.up(core); });
   if (cores.empty()) co_return;
-  Bytes payload;
-  ByteWriter(payload).varint(version);
-  (void)co_await member_.rpc.call_all(std::move(cores), delivery_rpc, std::move(payload), other_cores_patience);
+  (void)co_await member_.rpc.call_all(std::move(cores), delivery_rpc, varint_of(version), other_cores_patience);
 }
 
 Task<Status> Tracking::start(Client& client) {

@@ -49,6 +49,8 @@ class Tracking final : Subscriber {
     std::optional<Bytes> held{};
   };
 
+  /// Until this core has sent the invalidations of that write.
+  Task<void> await_sent(uint64_t version);
   void deliver(const proto::Message& message, std::optional<BytesView>) override;
   void lose() override;
   void remember(BytesView name, uint64_t client);
