@@ -1,5 +1,6 @@
 #include "services/streams/iceberg/columns.h"
 
+#include "engine/base/assert.h"
 #include "engine/base/contains.h"
 #include "services/streams/catalog/option_values.h"
 #include "services/streams/iceberg/features.h"

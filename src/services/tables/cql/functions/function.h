@@ -14,6 +14,7 @@
 #include "services/tables/language/timeuuid.h"
 #include "services/tables/protocol/answer.h"
 #include "services/tables/replica/partition.h"
+#include "services/tables/schema/schema.h"
 
 namespace asterism::cql {
 

@@ -5,6 +5,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/work.h"
+#include "services/tables/cql/plan/plan.h"
 #include "services/tables/language/literal.h"
 
 namespace asterism::cql {

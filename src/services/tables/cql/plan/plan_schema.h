@@ -7,6 +7,7 @@
 
 #include "engine/ports/random.h"
 #include "front/access/access.h"
+#include "services/tables/cql/plan/plan.h"
 #include "services/tables/protocol/answer.h"
 
 namespace asterism::cql {

@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "services/tables/language/ast.h"
 #include "services/tables/protocol/answer.h"
 
 namespace asterism::cql {
