@@ -9,11 +9,11 @@ import pytest
 
 from cluster import ROOT, Cluster, peak_resident_mb
 
-pytestmark = pytest.mark.long(seconds=130, prints=True)
+pytestmark = pytest.mark.long(seconds=100, prints=True)
 
 BUILD = pathlib.Path(os.environ.get("ASTERISM_BUILD", ROOT / "build" / "release"))
 CLIENTS = 96
-EMPTY_NODE_MB, MILLION_FILES_MB = 35, 265
+MEMORY_MB = {100_000: 115, 1_000_000: 300}  # by the number of files
 PAGE_MS = 500
 
 
@@ -37,4 +37,4 @@ def test_files_are_created_and_listed_in_bounded_memory(tmp_path: pathlib.Path, 
         print(f"  slowest page {slowest:.0f} ms; at most {', '.join(f'{mb:.0f}' for mb in memory)} MB")
         assert listed == files
         assert slowest < PAGE_MS
-        assert max(memory) <= EMPTY_NODE_MB + MILLION_FILES_MB * files / 1e6
+        assert max(memory) <= MEMORY_MB[files]

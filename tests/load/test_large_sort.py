@@ -11,7 +11,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).parents[1] / "jobs"))
 from cluster import Cluster, peak_resident_mb
 from jobs import Jobs
 
-pytestmark = pytest.mark.long(seconds=70, prints=True)
+pytestmark = pytest.mark.long(seconds=30, prints=True)
 
 MEMORY_MIB = 100
 

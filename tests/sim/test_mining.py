@@ -9,7 +9,7 @@ import pytest
 
 from test_sim import ASTERISM, sim
 
-pytestmark = pytest.mark.long(seconds=150)
+pytestmark = pytest.mark.long(seconds=80)
 
 SEEDS, ATTACKS = 12, 5
 # Seeds within which each planted bug must be found, with some to spare.

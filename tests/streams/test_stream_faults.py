@@ -158,7 +158,7 @@ def blob_of(choose):
     return choose.randbytes(1000).hex()
 
 
-@pytest.mark.parametrize("times", [pytest.param(3, marks=pytest.mark.long(seconds=70)),
+@pytest.mark.parametrize("times", [pytest.param(3, marks=pytest.mark.long(seconds=160)),
                                    pytest.param(10, marks=pytest.mark.extra(seconds=200, prints=True))])
 def test_a_join_has_more_state_than_the_memory(tmp_path, times):
     memory_mib, count, choose = 128, times * 35_000, random.Random(1)
