@@ -50,6 +50,7 @@ struct JsonRouterTest : testing::Test {
   std::optional<Error> planted;
   int handled = 0;
   const HttpHeaders elsewhere{{"Origin", "http://example.com"}};
+  const std::string foreign_page = R"(403 {"error":"only pages of this node may do this, with application/json"})";
 };
 
 TEST_F(JsonRouterTest, MembersOfTheRightTypeReachTheHandler) {
@@ -90,7 +91,7 @@ TEST_F(JsonRouterTest, OtherPagesAndFormsAreRefusedBeforeTheBodyIsRead) {
   EXPECT_TRUE(ask(post("{", elsewhere)).starts_with("403 {"));
   EXPECT_TRUE(ask(post("{}", {}, "text/plain")).starts_with("403 {"));
   dialect.checks_origin_only = true;
-  EXPECT_TRUE(ask(post("{}", elsewhere)).starts_with("403 {"));
+  EXPECT_EQ(ask(post("{}", elsewhere)), foreign_page);
   EXPECT_EQ(handled, 0);
   EXPECT_EQ(ask(post("{}", {}, "text/plain")), "200 {}");
 }
@@ -121,7 +122,7 @@ TEST_F(JsonRouterTest, OnlyErrorsThatMayPassAre503) {
 
 TEST_F(JsonRouterTest, ADialectChoosesStatusesAndMayTakeAnyMember) {
   dialect = {.status_of = [](const Error&) { return 409; }, .checks_members = false};
-  EXPECT_TRUE(ask(post("{}", elsewhere)).starts_with("403 {"));
+  EXPECT_EQ(ask(post("{}", elsewhere)), foreign_page);
   EXPECT_EQ(ask(post("[]")), R"(409 {"error":"the body is no JSON object","code":"invalid_argument"})");
   EXPECT_EQ(ask(post(R"({"t":1,"other":2})")), R"(200 {"t":1,"other":2})");
 }
