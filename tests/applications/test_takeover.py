@@ -10,7 +10,7 @@ import requests
 from applications import app, call, deploy, listed, post
 from cluster import PORT_OFFSET, Cluster, command, wait_until
 
-pytestmark = pytest.mark.long(seconds=20)
+pytestmark = pytest.mark.long(seconds=80)
 
 PORT = 8080 + PORT_OFFSET
 SOURCE = """return {
@@ -84,6 +84,27 @@ def test_applications_are_spread_evenly_and_handed_over(cluster):
     taken = wait_until(lambda: (now := spread()) and "n3" not in now and now, 60, "the takeover")
     assert min(taken[node] for node in ("n1", "n2")) >= 18
     cluster.start(2)
+
+
+def test_a_port_answers_without_a_majority_and_closes_when_its_application_has_stopped(cluster):
+    def status():
+        try:
+            return requests.get(f"http://127.0.0.1:{PORT + 20}/", timeout=60).status_code
+        except requests.ConnectionError:
+            return "closed"
+
+    deploy(cluster, "lonely", SOURCE, "--port", PORT + 20)
+    for node in 1, 2:
+        cluster.kill(node)
+    wait_until(lambda: status() == 503, 60, "the lease to end")
+    asks_the_registry = time.monotonic() + 15
+    while time.monotonic() < asks_the_registry:
+        assert status() == 503
+    for node in 1, 2:
+        cluster.start(node)
+    wait_until(lambda: status() == 200, 60, "the application to return")
+    app(cluster, "stop", "lonely")
+    wait_until(lambda: status() == "closed", 60, "the port to close", every=0.5)
 
 
 def test_state_survives_a_decommission_and_a_restart_of_all(cluster):

@@ -75,8 +75,19 @@ Status Fronts::keep_open(uint16_t port, const std::string& application) {
   }
   Front& front = fronts_.at(port);
   front.application = application;
-  front.expiry.arm(context_.executor.now() + kept_for, [this, port] { fronts_.erase(port); });
+  front.expiry.arm(context_.executor.now() + kept_for, [this, port] { tasks_.spawn(close_if_unused(port)); });
   return {};
+}
+
+/// An application also falls silent while the cluster lacks a majority. Its clients then get 503 from an open port.
+Task<void> Fronts::close_if_unused(uint16_t port) {
+  const Front& front = fronts_.at(port);
+  const auto record = co_await registry_.ask(query::Find{front.application}, context_.executor.now() + announce_every);
+  if (front.expiry.armed()) co_return;
+  if (record ? record->wish == Record::Wish::run && record->port == port : record.error().code != ErrorCode::not_found)
+    (void)keep_open(port, front.application);
+  else
+    fronts_.erase(port);
 }
 
 Task<Status> Fronts::serve(Front& front, HttpExchange& exchange) {

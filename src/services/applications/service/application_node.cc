@@ -18,7 +18,7 @@ ApplicationNode::ApplicationNode(const ServiceContext& context, RegistryGroup& r
       relays_(processes_),
       distribution_(context.executor, context.outside != nullptr ? *context.outside : context.plain_clients,
                     context.random, processes_, distribution_options(erlang, mapper_port), context.log),
-      fronts_(context, servers_, self.host),
+      fronts_(context, registry, servers_, self.host),
       parts_{context,
              registry,
              processes_,
