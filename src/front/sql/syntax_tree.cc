@@ -41,6 +41,26 @@ std::optional<SyntaxError> read_tree(const PgQueryParseResult& result, boost::js
   return std::nullopt;
 }
 
+/// libpg_query 15 takes a comment for a token where it looks ahead, as in NOT /* */ IN. Each byte keeps its offset.
+std::string with_comments_blanked(std::string_view text) {
+  std::string blanked(text);
+  if (!text.contains("--") && !text.contains("/*")) return blanked;
+  Tokens tokens(text);
+  for (size_t at = 0; !tokens.next().empty(); at = tokens.end())
+    for (; at < tokens.begin(); ++at) blanked[at] = text[at] == '\n' || text[at] == '\r' ? '\n' : ' ';
+  return blanked;
+}
+
+/// Positions of errors count characters, and a comment's character may have become several blanks.
+int position_in_text(std::string_view text, std::string_view blanked, int position) {
+  int surplus = 0;
+  for (size_t at = 0, left = static_cast<size_t>(position); at < text.size() && left > 0; ++at) {
+    left -= is_continuation(blanked[at]) ? 0 : 1;
+    surplus += is_continuation(text[at]) && blanked[at] == ' ' ? 1 : 0;
+  }
+  return position - surplus;
+}
+
 }  // namespace
 
 Node::Node(const boost::json::value* value, std::string_view source) : value_(value), source_(source) {
@@ -135,9 +155,11 @@ std::expected<std::vector<ParsedStatement>, SyntaxError> parse_text(std::string 
   if (const auto bounded = check_tree_size(text); !bounded) return std::unexpected(bounded.error());
   const auto parsed = std::make_shared<ParsedText>();
   parsed->text = std::move(text);
-  const PgQueryParseResult result = pg_query_parse(parsed->text.c_str());
-  const std::optional<SyntaxError> error = read_tree(result, parsed->tree);
+  const std::string blanked = with_comments_blanked(parsed->text);
+  const PgQueryParseResult result = pg_query_parse(blanked.c_str());
+  std::optional<SyntaxError> error = read_tree(result, parsed->tree);
   pg_query_free_parse_result(result);
+  if (error) error->character = position_in_text(parsed->text, blanked, error->character);
   if (error) return std::unexpected(*error);
 
   std::vector<ParsedStatement> statements;

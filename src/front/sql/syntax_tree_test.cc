@@ -57,6 +57,15 @@ TEST(SyntaxTree, TheLongestChainsThatPassTheCheckFitTheStack) {
   }
 }
 
+TEST(SyntaxTree, ACommentMayStandBetweenAnyTokens) {
+  for (const char* text :
+       {"SELECT 1 NOT -- why\n IN (2)", "SELECT 'a' NOT /* é /* */ */ LIKE 'b'", "SELECT 'a' -- c\n'b'",
+        "SELECT 1 ORDER BY 1 NULLS/**/LAST", "SELECT now()::timestamp WITH -- c\r\n TIME ZONE"})
+    EXPECT_EQ(parse_text(text).value().at(0).text, text);
+  EXPECT_EQ(parse_text("SELECT 1 /* open").error().state, "42601");
+  EXPECT_EQ(parse_text("SELECT 'é' /* éé */ )").error().character, 21);
+}
+
 TEST(SyntaxTree, StatementsKnowTheirTextsAndIntegers) {
   const std::vector<ParsedStatement> statements = parse_text("SELECT 1; SELECT -(5), 0").value();
   ASSERT_EQ(statements.size(), 2U);
