@@ -58,6 +58,9 @@ def test_what_one_node_takes_the_others_give(nodes, bucket):
     for asked, part in ("5-9", body[5:10]), ("-7", body[-7:]), (f"{MIB}-", body[MIB:]), (f"9-{10 ** 15}", body[9:]):
         found = nodes[2].get_object(Bucket=bucket, Key="a/b c+ü", Range="bytes=" + asked, ChecksumMode="ENABLED")
         assert found["Body"].read() == part and "ChecksumCRC32" not in found
+    nodes[0].put_object(Bucket=bucket, Key="a/b c+ü")
+    assert nodes[1].get_object(Bucket=bucket, Key="a/b c+ü", Range="bytes=-1")["Body"].read() == b""
+    assert code_of(nodes[1].get_object, Bucket=bucket, Key="a/b c+ü", Range="bytes=0-") == "InvalidRange"
     assert code_of(nodes[0].delete_bucket, Bucket=bucket) == "BucketNotEmpty"
     nodes[1].delete_object(Bucket=bucket, Key="a/b c+ü")
     nodes[2].delete_bucket(Bucket=bucket)  # the directory has gone with its last key

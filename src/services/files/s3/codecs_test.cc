@@ -140,6 +140,9 @@ TEST(S3Requests, TimesAreReadAndWritten) {
   EXPECT_EQ(http_time(time), "Sun, 06 Nov 1994 08:49:37 GMT");
   EXPECT_EQ(parse_http_time(http_time(time)), time);
   EXPECT_EQ(parse_http_time("Sun, 06 Nov 1994 08:49:37 +0000"), time);
+  EXPECT_EQ(parse_http_time("Sunday, 06-Nov-94 08:49:37 GMT"), time);
+  EXPECT_EQ(parse_http_time("Friday, 08-Jan-27 01:54:16 GMT"), parse_basic_time("20270108T015416Z").value());
+  EXPECT_EQ(parse_http_time("Sun Nov  6 08:49:37 1994"), time);
   EXPECT_EQ(parse_basic_time("19941106T084937Z"), time);
 }
 

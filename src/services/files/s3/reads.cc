@@ -33,7 +33,8 @@ Checked<Selection> select_part(const Request& request, const OpenObject& object,
 }
 
 Checked<Selection> select_range(Call& call, const std::optional<HttpRange>& range, uint64_t bytes) {
-  if (!range) return Selection{.range = {.bytes = bytes}};
+  // The last bytes of an empty object are all of it (RFC 9110 14.1.1).
+  if (!range || (bytes == 0 && !range->first && *range->last > 0)) return Selection{.range = {.bytes = bytes}};
   const auto [offset, size] = range->within(bytes);
   if (size == 0) {
     call.common_headers.emplace_back("Content-Range", fmt::format("bytes */{}", bytes));

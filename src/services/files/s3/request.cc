@@ -186,8 +186,14 @@ std::string_view plain_etag(std::string_view etag) {
 std::string quoted(std::string_view etag) { return std::string("\"").append(etag).append("\""); }
 
 std::optional<WallTime> parse_http_time(std::string_view text) {
-  std::vector<std::string_view> words;
-  for (const auto word : std::views::split(text, ' ')) words.emplace_back(word);
+  std::vector<std::string_view> words = list_items(text, " ");
+  // The obsolete forms: "Sunday, 06-Nov-94 08:49:37 GMT" and "Sun Nov  6 08:49:37 1994".
+  std::string year;
+  if (words.size() == 4 && words[1].size() == 9) {
+    year = fmt::format("{}{}", words[1][7] < '7' ? 20 : 19, words[1].substr(7));
+    words = {words[0], words[1].substr(0, 2), words[1].substr(3, 3), year, words[2], words[3]};
+  }
+  if (words.size() == 5) words = {words[0], words[2], words[1], words[4], words[3], "GMT"};
   if (words.size() != 6 || words[2].size() != 3) return std::nullopt;
   const size_t month = month_names.find(words[2]);
   if (month == text.npos || month % 3 != 0) return std::nullopt;
