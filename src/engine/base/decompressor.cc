@@ -30,16 +30,26 @@ int run_on_views(Stream& stream, BytesView& packed, std::span<char>& room, const
 
 class ZlibDecompressor final : public Decompressor {
  public:
-  explicit ZlibDecompressor(int window_bits) { ASSERT(inflateInit2(&stream_, window_bits) == Z_OK); }
+  explicit ZlibDecompressor(int window_bits) : has_header_(window_bits > 0) {
+    ASSERT(inflateInit2(&stream_, window_bits) == Z_OK);
+  }
   ~ZlibDecompressor() override { inflateEnd(&stream_); }
 
   bool step(BytesView& packed, std::span<char>& room) override {
+    // Zeros may pad a file behind a stream, as in tape archives.
+    if (may_be_padded_ && packed.starts_with('\0')) {
+      packed.remove_prefix(std::min(packed.find_first_not_of('\0'), packed.size()));
+      return true;
+    }
     const int outcome = run_on_views(stream_, packed, room, [&] { return inflate(&stream_, Z_NO_FLUSH); });
     is_between_streams_ = outcome == Z_STREAM_END;
+    may_be_padded_ = has_header_ && is_between_streams_;
     return is_between_streams_ ? inflateReset(&stream_) == Z_OK : outcome == Z_OK || outcome == Z_BUF_ERROR;
   }
 
  private:
+  const bool has_header_;
+  bool may_be_padded_ = false;
   z_stream stream_{};
 };
 

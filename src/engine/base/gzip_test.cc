@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "engine/base/decompressor.h"
+
 namespace asterism {
 namespace gzip_test {
 
@@ -23,9 +25,18 @@ TEST(Gzip, ReadsWhatItsProgramWrites) {
   EXPECT_EQ(gunzip(packed, 5), "hello");
 }
 
+TEST(Gzip, ZerosMayFollowEachMember) {
+  const Bytes file = gzip("a") + Bytes(3, '\0') + gzip("b") + Bytes(512, '\0');
+  const auto decompressor = Decompressor::create(Decompressor::Format::gzip);
+  Bytes plain, room(16, '\0');
+  for (BytesView rest = file; !rest.empty();) plain += decompressor->read(rest, room).value();
+  EXPECT_EQ(plain, "ab");
+  EXPECT_TRUE(decompressor->is_between_streams());
+}
+
 TEST(Gzip, RefusesWhatIsMalformedOrIncomplete) {
   const Bytes packed = gzip("hello");
-  for (const Bytes& bad : {Bytes(), Bytes("hello"), packed.substr(0, packed.size() - 1)})
+  for (const Bytes& bad : {Bytes(), Bytes(20, '\0'), Bytes("hello"), packed.substr(0, packed.size() - 1)})
     EXPECT_EQ(gunzip(bad, 100).error().code, ErrorCode::corrupt);
 }
 
