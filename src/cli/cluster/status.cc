@@ -133,17 +133,12 @@ void print_least_free_disk(const std::vector<NodeAnswer>& answers) {
   print_line(fmt::format("  {} {} on {}", dim("least free disk"), amount, name));
 }
 
-int64_t level_at(const boost::json::object& status, std::string_view which) {
-  const boost::json::value* level = find_member(status, fmt::format("feature_level.{}", which));
-  return level && level->is_int64() ? level->get_int64() : 1;
-}
-
 /// While the nodes are of different versions, which of them support more than what is active.
 std::string feature_level(const std::vector<NodeAnswer>& answers, const boost::json::object& fresh) {
-  const int64_t active = level_at(fresh, "active");
+  const int64_t active = integer_member(fresh, "feature_level.active");
   std::string words = std::to_string(active), newer;
   for (const NodeAnswer& answer : answers)
-    if (answer.status && level_at(*answer.status, "supported") > active) newer += " " + answer.config.name;
+    if (integer_member(answer.told(), "feature_level.supported") > active) newer += " " + answer.config.name;
   return newer.empty() ? words : fmt::format("{};{} can do more", words, newer);
 }
 

@@ -45,11 +45,7 @@ StoredMap::StoredMap(StateStore& store, ShardId group) : store_(store), group_(g
   ASSERT(group.value < UINT32_MAX >> 1);  // the store has reserved keys at its end
 }
 
-Bytes StoredMap::name(uint32_t generation) {
-  Bytes bytes;
-  ByteWriter(bytes).u32_be(generation);
-  return bytes;
-}
+Bytes StoredMap::name(uint32_t generation) { return big_endian_of<uint32_t>(generation); }
 
 Bytes StoredMap::key(uint32_t generation, char kind, BytesView key) const {
   return stored_key(group_, generation, kind, key);

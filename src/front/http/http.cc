@@ -34,11 +34,6 @@ Task<Result<std::optional<HttpResponse>>> asked(const WebSocketGuard& guard, con
   co_return co_await guard(request);
 }
 
-Task<Status> joined(TaskGroup& tasks) {
-  co_await tasks.join();
-  co_return Status();
-}
-
 /// What browsers want to see before they let a page from elsewhere ask, and have the answer.
 void allow_any_origin(HttpResponse& response) {
   for (const char* what : {"Origin", "Methods", "Headers"})
@@ -141,7 +136,7 @@ Task<void> HttpServer::stop() {
   listener_.reset();
   for (Connection& connection : connections_)
     if (connection.idle || connection.upgraded) connection.stream->close();
-  (void)co_await with_timeout(options_.stop_limit, joined(tasks_));
+  (void)co_await with_timeout(options_.stop_limit, as_result(tasks_.join()));
   tasks_.cancel();
   connections_.clear();
 }

@@ -26,11 +26,6 @@ Task<Status> change_roles(Call& call, Bytes command) {
   co_return Status();
 }
 
-std::string_view text_in(const json::object& object, std::string_view name) {
-  const json::value* value = object.if_contains(name);
-  return value != nullptr && value->is_string() ? std::string_view(value->get_string()) : "";
-}
-
 std::unexpected<Fault> no_such_user(std::string_view name) {
   return fault(404, "XMinioAdminNoSuchUser", fmt::format("There is no role {:?}.", name));
 }
@@ -65,11 +60,11 @@ PasswordVerifier verifier_of_new_user(const Role& sender, Random& random) {
 Task<Done> add_user(Call& call) {
   const std::string name(call.request.parameter("accessKey"));
   CO_TRY(const json::object wanted, co_await receive_sealed(call));
-  const std::string_view secret = text_in(wanted, "secretKey");
+  const std::string secret = exact_text_member(wanted, "secretKey");
   if (secret.size() < chosen_secret_bytes_min || secret.size() > chosen_secret_bytes_max)
     co_return invalid_argument(
         fmt::format("A secret has {} to {} bytes.", chosen_secret_bytes_min, chosen_secret_bytes_max));
-  if (text_in(wanted, "status") != "enabled" || !text_in(wanted, "policy").empty())
+  if (exact_text_member(wanted, "status") != "enabled" || !exact_text_member(wanted, "policy").empty())
     co_return not_implemented("Adding a user that is disabled, or with a policy,");
   const Role* existing = call.context.access.role(name);
   if (existing != nullptr && (!existing->login || !existing->password))
@@ -146,7 +141,7 @@ Task<Done> set_attached(Call& call, std::string name, std::string user, bool att
 Task<Done> change_attached(Call& call) {
   const bool attaches = call.key().ends_with("attach");
   CO_TRY(const json::object wanted, co_await receive_sealed(call));
-  const std::string user(text_in(wanted, wanted.contains("user") ? "user" : "group"));
+  const std::string user = exact_text_member(wanted, wanted.contains("user") ? "user" : "group");
   const json::value* names = wanted.if_contains("policies");
   if (names == nullptr || !names->is_array() || !std::ranges::all_of(names->get_array(), &json::value::is_string))
     co_return invalid_argument("The body names no policies.");

@@ -35,9 +35,7 @@ uint64_t polynomial_of(ChecksumKind kind) {
 size_t crc_bytes(ChecksumKind kind) { return kind == ChecksumKind::crc64nvme ? 8 : 4; }
 
 Bytes big_endian_bytes(uint64_t number, size_t size = sizeof(uint64_t)) {
-  Bytes bytes;
-  ByteWriter(bytes).u64_be(number);
-  return bytes.substr(bytes.size() - size);
+  return big_endian_of<uint64_t>(number).substr(sizeof number - size);
 }
 
 uint64_t big_endian_number(BytesView bytes) {
