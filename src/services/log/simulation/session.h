@@ -73,13 +73,13 @@ class KafkaSession {
     return try_to_create({.topics = {{name, partitions, -1, {}, {}}}, .timeout_ms = 5000});
   }
 
-  /// Repeats the request until all its topics exist. At the deadline it returns the last error.
+  /// Repeats the request until all its topics exist. At the deadline, in simulation time, it returns the last error.
   Task<Status> create_topics(kafka::CreateTopicsRequest request, Instant deadline) {
     while (true) {
       const Status created = co_await try_to_create(request);
       if (created) co_return created;
       co_await sleep_for(100ms);
-      if (machine_.executor().now() >= deadline) co_return created;
+      if (cluster_.simulation().now() >= deadline) co_return created;
     }
   }
 
