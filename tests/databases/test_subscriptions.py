@@ -1,5 +1,6 @@
 """Subscriptions to another server, in failovers and in copies (docs/services/databases/replication.md)."""
 
+import atexit
 import concurrent.futures
 import contextlib
 import fcntl
@@ -54,10 +55,16 @@ def children_of(pid):
     return [int(child) for child in pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_text().split()]
 
 
+def kill_if_alive(pidfd):
+    with contextlib.suppress(ProcessLookupError):
+        signal.pidfd_send_signal(pidfd, signal.SIGKILL)
+
+
 def stop_sender(cluster, session):
     """No further commit of the primary reaches the group. Returns the postmaster's process id."""
     sender, = session.execute("SELECT active_pid FROM pg_replication_slots WHERE slot_name = 'asterism'").fetchone()
     assert sender in processes(cluster.data)
+    atexit.register(kill_if_alive, os.pidfd_open(sender))  # a stopped process does not notice that its server has died
     os.kill(sender, signal.SIGSTOP)
     return parent_of(sender)
 
