@@ -74,14 +74,17 @@ FORBIDS_HOLDS = "ASTERISM_FORBIDS_HOLDS" in os.environ
 
 
 def wait_until(condition, seconds, what, every=0.02):
-    """Returns the first true value of the condition."""
-    end = time.monotonic() + seconds
+    """Returns the first true value of the condition. In a long wait, a costly condition such as a command is tried less
+    often than `every`, since it would take a processor from the nodes."""
+    began = time.monotonic()
     while True:
+        asked = time.monotonic()
         value = condition()
         if value:
             return value
-        assert time.monotonic() < end, f"waited {seconds} s for {what}"
-        time.sleep(every)
+        now = time.monotonic()
+        assert now < began + seconds, f"waited {seconds} s for {what}"
+        time.sleep(max(every, min(4 * (now - asked), (now - began) / 8, 0.5)))
 
 
 def find_paths(folder, pattern):
