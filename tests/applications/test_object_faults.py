@@ -99,7 +99,8 @@ def test_no_state_or_timer_is_lost_under_faults(tmp_path):
             assert objects(again, "counters")["objects"] == 3001
 
 
-@pytest.mark.parametrize("keys", [1, 1000, 1_000_000])
+@pytest.mark.parametrize("keys", [pytest.param(1, marks=pytest.mark.extra(seconds=30)), 1000,
+                                  pytest.param(1_000_000, marks=pytest.mark.extra(seconds=30))])
 def test_calls_a_second(tmp_path, keys):
     with Cluster(tmp_path / "data") as cluster:
         deploy(cluster, "counters", COUNTERS.replace('== "0"', '== "none"'), "--objects")

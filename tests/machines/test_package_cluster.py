@@ -10,7 +10,7 @@ from cluster import wait_until
 from debian_machine import DATA, documented, give_login, repack, token_in
 from laptop_load import load_from
 
-pytestmark = pytest.mark.long(seconds=300)
+pytestmark = pytest.mark.extra(seconds=300)
 
 LOGIN = ["--ca", "ca.pem", "--user", "admin", "--password-file", "password"]
 JOIN = "on db2, then on db3; it asks for the token"
