@@ -14,7 +14,7 @@ import requests
 from applications import app, call, deploy, listed, post, refusal, written
 from cluster import ASTERISM, PORT_OFFSET, Cluster, command, wait_until
 
-pytestmark = pytest.mark.long(seconds=120)
+pytestmark = pytest.mark.long(seconds=30)
 
 PORT = 8080 + PORT_OFFSET
 

@@ -11,7 +11,7 @@ from applications import call, deploy, erlang, objects
 from cluster import Cluster, command, wait_until
 from views import Sql
 
-pytestmark = pytest.mark.long(seconds=100)
+pytestmark = pytest.mark.long(seconds=200)
 
 # The count is kept in memory, so that a second instance would repeat a value.
 COUNTERS = """local counter = {}

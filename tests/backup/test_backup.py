@@ -11,7 +11,7 @@ import ethereum
 import shop
 from cluster import OTHER_PORT_OFFSET, Cluster, command, nodes_agree, wait_until
 
-pytestmark = pytest.mark.long(seconds=80)
+pytestmark = pytest.mark.long(seconds=40)
 
 
 @pytest.fixture(scope="module")

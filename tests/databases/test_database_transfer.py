@@ -15,7 +15,7 @@ from cluster import ASTERISM, OTHER_PORT_OFFSET, Cluster, command, wait_until
 from databases import connect, must, sql
 from postgresql import PROGRAMS, postgresql
 
-pytestmark = pytest.mark.long(seconds=70)
+pytestmark = pytest.mark.long(seconds=120)
 
 PASSWORD = "it's s3cret/@"
 # Its texts look like statements that an import leaves out.

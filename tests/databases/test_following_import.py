@@ -16,7 +16,7 @@ from cluster import ASTERISM, OTHER_PORT_OFFSET, Cluster, command, find_paths, w
 from databases import connect, must, settled, signal_server, sql
 from postgresql import PROGRAMS, postgresql
 
-pytestmark = pytest.mark.long(seconds=130)
+pytestmark = pytest.mark.long(seconds=190)
 
 PASSWORD = r"s3cret:\'x"
 SUMS = """SELECT ARRAY[(SELECT sum(abalance) FROM pgbench_accounts), (SELECT sum(tbalance) FROM pgbench_tellers),

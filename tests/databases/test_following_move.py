@@ -13,7 +13,7 @@ import pytest
 from cluster import Cluster, command, wait_until
 from databases import connect, must, settled, signal_server, sql
 
-pytestmark = pytest.mark.long(seconds=60)
+pytestmark = pytest.mark.long(seconds=100)
 
 # At the target, a row's copy waits while the role postgres has a comment there.
 HELD = """CREATE FUNCTION is_let_in() RETURNS bool LANGUAGE plpgsql AS $$ BEGIN

@@ -11,7 +11,7 @@ import pytest
 from cluster import Cluster, command, wait_until
 from databases import REPLICA, connect, instance, must, settled, sql, tool
 
-pytestmark = pytest.mark.long(seconds=120)
+pytestmark = pytest.mark.long(seconds=180)
 
 MIB = 1 << 20
 DISK_MIB = 400

@@ -10,7 +10,7 @@ import pytest
 from cluster import OTHER_PORT_OFFSET, Cluster, command, wait_until
 from databases import REPLICA, Load, connect, must, processes, settled, signal_server, sql, tool
 
-pytestmark = pytest.mark.long(seconds=130)
+pytestmark = pytest.mark.long(seconds=200)
 
 FRESH = {"options": "-c asterism.max_lag_ms=0"}
 ON_MAIN = {"dbname": "postgres", "options": "-c asterism.instance=main"}

@@ -15,7 +15,7 @@ import pytest
 from cluster import Cluster, wait_until
 from databases import REPLICA, WAITING_COMMITS, Load, connect, instance, must, processes, settled, signal_server, sql
 
-pytestmark = pytest.mark.long(seconds=90)
+pytestmark = pytest.mark.long(seconds=200)
 
 FRESH = {"options": "-c asterism.max_lag_ms=0"}
 EXT4_SHUTDOWN, WITHOUT_FLUSH = 0x8004587D, 2

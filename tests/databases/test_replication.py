@@ -13,7 +13,7 @@ from cluster import Cluster, command, wait_until
 from databases import REPLICA, WAITING_COMMITS, Load, connect, must, processes, settled, sql, switch_over, tool
 from postgresql import PROGRAMS, postgresql
 
-pytestmark = pytest.mark.long(seconds=160)
+pytestmark = pytest.mark.long(seconds=220)
 
 ADMIN = {"user": "admin", "password": "lovelace-1815", "dbname": "postgres"}
 SLOTS = "SELECT coalesce(json_agg(slot_name ORDER BY slot_name), '[]') FROM pg_replication_slots WHERE slot_type = 'logical'"

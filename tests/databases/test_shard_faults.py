@@ -17,7 +17,7 @@ from databases import connect, must, settled, sql, tool
 from postgresql import PROGRAMS
 from shards import key_on, on_each_shard, on_shard
 
-pytestmark = pytest.mark.long(seconds=100)
+pytestmark = pytest.mark.long(seconds=170)
 
 KEYS = {"accounts": "aid", "tellers": "tid", "branches": "bid", "history": "aid"}
 SUMS = """SELECT (SELECT sum(abalance) FROM pgbench_accounts), (SELECT sum(tbalance) FROM pgbench_tellers),

@@ -15,7 +15,7 @@ from cluster import ASTERISM, Cluster, command, wait_until
 from databases import REPLICA, connect, must, sql
 from shards import key_on, on_each_shard, on_shard
 
-pytestmark = pytest.mark.long(seconds=70)
+pytestmark = pytest.mark.long(seconds=180)
 
 SCHEMA = """
 CREATE TYPE mood AS ENUM ('up', 'down');

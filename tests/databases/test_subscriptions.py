@@ -15,7 +15,7 @@ from cluster import OTHER_PORT_OFFSET, Cluster, command, found_at_level_19, wait
 from databases import WAITING_COMMITS, connect, must, processes, settled, signal_server, sql
 from postgresql import postgresql
 
-pytestmark = pytest.mark.long(seconds=190)
+pytestmark = pytest.mark.long(seconds=300)
 
 CONFIRMED = "SELECT count(*) FROM pg_replication_slots WHERE confirmed_flush_lsn >= %s"
 HIDING = "CREATE FUNCTION run(statement text) RETURNS void LANGUAGE plpgsql AS 'BEGIN EXECUTE statement; END'"

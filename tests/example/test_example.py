@@ -10,7 +10,7 @@ import requests
 
 from cluster import PORT_OFFSET, Cluster, command
 
-pytestmark = pytest.mark.long(seconds=40, program="tests/example")
+pytestmark = pytest.mark.long(seconds=90, program="tests/example")
 
 PORT = 7100 + PORT_OFFSET
 

@@ -16,7 +16,7 @@ import keys
 from cluster import ASTERISM, PORT_OFFSET, Cluster, command, own_status, wait_until
 from probes import probe
 
-pytestmark = pytest.mark.long(seconds=60)
+pytestmark = pytest.mark.long(seconds=90)
 
 
 def readdress(settings, addresses):

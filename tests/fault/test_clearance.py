@@ -14,7 +14,7 @@ from cluster import Cluster, command, own_status, wait_until
 from emergency import CONTENT, begun, file_url, must, new_disk, run, upload
 from namespaces import NamespaceCluster, ip, why_not
 
-pytestmark = pytest.mark.long(seconds=120, lock="bridge")
+pytestmark = pytest.mark.long(seconds=200, lock="bridge")
 
 
 def check(cluster, name, *options):

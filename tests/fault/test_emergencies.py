@@ -18,7 +18,7 @@ from cql import Raw, Writers, connect, keyspace
 from emergency import CONTENT, FILES, RECORDS, ROWS, begun, counts, file_url, fill, must, produce, replace, run, upload
 from load import PARTITIONS, Load
 
-pytestmark = pytest.mark.long(seconds=140)
+pytestmark = pytest.mark.long(seconds=190)
 
 
 def get(node, path):

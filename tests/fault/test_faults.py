@@ -6,7 +6,7 @@ import namespaces
 from chaos import load_under_faults, wait_for_equal_replicas
 from cluster import Cluster
 
-pytestmark = pytest.mark.long(seconds=100, lock="bridge")
+pytestmark = pytest.mark.long(seconds=140, lock="bridge")
 
 SECONDS = 30
 

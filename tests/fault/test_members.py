@@ -15,7 +15,7 @@ from chaos import wait_for_equal_replicas
 from cluster import ASTERISM, Cluster, command, wait_until
 from cql import Writers, connect, keyspace
 
-pytestmark = pytest.mark.long(seconds=40)
+pytestmark = pytest.mark.long(seconds=90)
 
 ROWS_AT_LEAST = 1500
 

@@ -19,7 +19,7 @@ from emergency import ROWS, RECORDS, begun, begun_command, counts, fill, must, p
 from load import Load
 from zookeeper import kazoo
 
-pytestmark = pytest.mark.long(seconds=90)
+pytestmark = pytest.mark.long(seconds=140)
 
 SERVICES = {"cluster", "tables", "log", "queues", "keys", "streams", "files", "jobs", "swarms", "content", "applications",
             "databases", "ledgers"}

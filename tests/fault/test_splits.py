@@ -19,7 +19,7 @@ from keys import connect, connect_to_slots
 from queues import api, bodies, confirming
 from views import Sql
 
-pytestmark = pytest.mark.long(seconds=110)
+pytestmark = pytest.mark.long(seconds=200)
 
 SERVICES = "keys,queues,streams"
 LISTS, QUEUES = 200, 100

@@ -18,7 +18,7 @@ import shop
 import zookeeper
 from cluster import Cluster, command, own_status, wait_until
 
-pytestmark = pytest.mark.long(seconds=310, prints=True)
+pytestmark = pytest.mark.long(seconds=350, prints=True)
 
 
 class ZooKeeper(acknowledged.ZooKeeper):

@@ -13,7 +13,7 @@ from jobs import Jobs
 from kafka_clients import ask, text
 from views import produce
 
-pytestmark = pytest.mark.long(seconds=60)
+pytestmark = pytest.mark.long(seconds=90)
 
 DELETE_RECORDS = 21  # an API of Kafka
 KEYSPACE = "CREATE KEYSPACE k WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 3};"

@@ -19,7 +19,7 @@ from cql import connect as connect_to_tables
 from history import judge
 from keys import connect, connect_to_slots, primary
 
-pytestmark = pytest.mark.long(seconds=150)
+pytestmark = pytest.mark.long(seconds=110)
 
 REQUESTS_PER_KEY, INCREMENTS_PER_COUNTER = 200, 31
 ACCOUNTS = [f"{{bank}}{number}" for number in range(4)]

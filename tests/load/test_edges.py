@@ -16,7 +16,7 @@ from cassandra.auth import PlainTextAuthProvider
 from cluster import Cluster, is_alive, resident_mb
 from cql import Raw, connect, keyspace
 
-pytestmark = pytest.mark.long(seconds=70, prints=True)
+pytestmark = pytest.mark.long(seconds=100, prints=True)
 
 SECONDS = float(os.environ.get("ASTERISM_EDGES_SECONDS", 60))
 ATTACKERS = 3  # of each door

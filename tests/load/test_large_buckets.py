@@ -9,7 +9,7 @@ import pytest
 from cluster import Cluster, peak_resident_mb, resident_mb, wait_until
 from s3 import MIB, Endpoint
 
-pytestmark = pytest.mark.long(seconds=170, prints=True)
+pytestmark = pytest.mark.long(seconds=140, prints=True)
 
 
 @pytest.fixture

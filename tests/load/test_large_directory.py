@@ -9,7 +9,7 @@ import pytest
 
 from cluster import ROOT, Cluster, peak_resident_mb
 
-pytestmark = pytest.mark.long(seconds=100, prints=True)
+pytestmark = pytest.mark.long(seconds=160, prints=True)
 
 BUILD = pathlib.Path(os.environ.get("ASTERISM_BUILD", ROOT / "build" / "release"))
 CLIENTS = 96

@@ -10,7 +10,7 @@ from cluster import ASTERISM, Cluster, peak_resident_mb
 from cql import connect, keyspace
 from flood import Flood
 
-pytestmark = pytest.mark.long(seconds=230, prints=True)
+pytestmark = pytest.mark.long(seconds=80, prints=True)
 
 MEMORY_MB = 256
 VALUE = 1000

@@ -19,7 +19,7 @@ from cluster import SMALL_DISK_MB, Cluster, command, nodes_agree, peak_resident_
 from emergency import damage_log
 from kafka_clients import Confluent, bootstrap
 
-pytestmark = pytest.mark.long(seconds=220)
+pytestmark = pytest.mark.long(seconds=180)
 
 SOON = {"max.compaction.lag.ms": "500", "segment.bytes": "100000"}
 

@@ -13,7 +13,7 @@ from cluster import Cluster, metric_sum, resident_mb, wait_until
 from emergency import Topic, brokers, must, segments, send, size_of
 from kafka_clients import ask, bootstrap, text
 
-pytestmark = pytest.mark.long(seconds=60)
+pytestmark = pytest.mark.long(seconds=90)
 
 APPENDER = """
 local function append()

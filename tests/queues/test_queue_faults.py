@@ -18,7 +18,7 @@ from cluster import SMALL_DISK_MB, Cluster, command, find_paths, peak_resident_m
 from queues import STOMP_PORT, amqp_url, api, confirming, connect, next_message, queue_command, ready, receive
 from shop import Shop
 
-pytestmark = pytest.mark.long(seconds=80)
+pytestmark = pytest.mark.long(seconds=110)
 
 
 def test_nothing_is_lost_or_repeated_while_nodes_are_killed(tmp_path):

@@ -9,7 +9,7 @@ import warnings
 
 import pytest
 
-pytestmark = pytest.mark.long(seconds=760)
+pytestmark = pytest.mark.long(seconds=1200)
 
 ASTERISM = os.environ["ASTERISM"]
 SEEDS = int(os.environ.get("SIM_SEEDS", "100"))

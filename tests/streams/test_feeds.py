@@ -21,7 +21,7 @@ from emergency import must
 from feeds import fails, follows, hashes, take_messages
 from views import Sql, consume, produce
 
-pytestmark = [pytest.mark.long(seconds=40), pytest.mark.needs("keys", "queues", "databases")]
+pytestmark = [pytest.mark.long(seconds=80), pytest.mark.needs("keys", "queues", "databases")]
 
 
 @pytest.fixture(scope="module")

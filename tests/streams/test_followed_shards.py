@@ -16,7 +16,7 @@ from emergency import must, run, wait_until_all_are_up
 from feeds import take_messages
 from views import Sql
 
-pytestmark = [pytest.mark.long(seconds=70), pytest.mark.needs("keys", "queues", "databases")]
+pytestmark = [pytest.mark.long(seconds=180), pytest.mark.needs("keys", "queues", "databases")]
 ACCOUNTS, IDLE_ACCOUNTS = 40, 5000
 SCHEMA = """
 CREATE TABLE lands (code int PRIMARY KEY, name text); CREATE TABLE notes (id int PRIMARY KEY);

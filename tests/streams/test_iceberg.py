@@ -21,7 +21,7 @@ from s3 import PASSWORD, Endpoint, guarded_cluster, keys
 from stalls import measured
 from views import Sql, produce
 
-pytestmark = pytest.mark.long(seconds=110)
+pytestmark = pytest.mark.long(seconds=260)
 
 ICEBERG = "WITH (format = 'iceberg')"
 

@@ -20,7 +20,7 @@ from emergency import must, wait_until_all_are_up
 from feeds import fails, follows, hashes, take_messages
 from views import Sql, consume, producer
 
-pytestmark = [pytest.mark.long(seconds=80), pytest.mark.needs("keys", "queues", "databases")]
+pytestmark = [pytest.mark.long(seconds=130), pytest.mark.needs("keys", "queues", "databases")]
 CITIES = ["Oslo", "Rome", "Lima", "Pune"]
 FURTHER_SINKS = """CREATE MATERIALIZED VIEW archive WITH (file = '/archive') AS SELECT _offset AS n FROM clicks;
                    CREATE MATERIALIZED VIEW journal WITH (database = 'shop') AS SELECT _offset AS n FROM clicks;

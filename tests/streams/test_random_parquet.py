@@ -17,7 +17,7 @@ from random_sql import COLUMNS, Generator, literal
 from test_tpch import CHANGES
 from views import Sql
 
-pytestmark = pytest.mark.long(seconds=100)
+pytestmark = pytest.mark.long(seconds=300)
 
 FIRST_SEED = int(os.environ.get("SQL_FIRST_SEED", 1))
 SEEDS = range(FIRST_SEED, FIRST_SEED + int(os.environ.get("SQL_SEEDS", 1)))

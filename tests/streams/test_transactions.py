@@ -12,7 +12,7 @@ from emergency import must
 from feeds import fails, follows, take_messages
 from views import Sql, consume
 
-pytestmark = [pytest.mark.long(seconds=40), pytest.mark.needs("keys", "queues", "databases")]
+pytestmark = [pytest.mark.long(seconds=80), pytest.mark.needs("keys", "queues", "databases")]
 SLOTS = "SELECT slot_name FROM pg_replication_slots WHERE slot_type = 'logical' AND NOT temporary"
 
 

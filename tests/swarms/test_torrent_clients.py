@@ -11,7 +11,7 @@ from cluster import ASTERISM, wait_until
 from namespaces import NETWORK, NamespaceCluster
 from torrents import Clients, content_of, listed, put, torrent
 
-pytestmark = pytest.mark.long(seconds=250, lock="bridge")
+pytestmark = pytest.mark.long(seconds=110, lock="bridge")
 
 SIZE = 900_001
 WAYS = {"http": [], "udp": [word for k in (1, 2, 3) for word in ("--tracker", f"udp://{NETWORK}.{k}:6969/announce")],
