@@ -1,6 +1,7 @@
 #include "services/jobs/tasks/attempt.h"
 
 #include "engine/base/gzip.h"
+#include "engine/base/memory_allowance.h"
 #include "engine/base/utf8.h"
 #include "engine/runtime/io.h"
 #include "services/jobs/records/defects.h"
@@ -134,7 +135,8 @@ Task<Status> AttemptRun::map() {
   }
   if (job().reduces() > 0) {
     const bool combines = !spec_->combiner.empty();
-    Collector::Options options{job().reduces(), memory_bytes_ / (combines ? 2 : 1),
+    const size_t buffer_bytes = std::max(allowed_bytes(memory_bytes_), memory_bytes_ / 4);
+    Collector::Options options{job().reduces(), buffer_bytes / (combines ? 2 : 1),
                                std::vector(job().boundaries().begin(), job().boundaries().end())};
     collector_ = std::make_shared<Collector>(spec_, options);
     options.from_combiner = true;
