@@ -44,7 +44,6 @@ std::optional<SyntaxError> read_tree(const PgQueryParseResult& result, boost::js
 /// libpg_query 15 takes a comment for a token where it looks ahead, as in NOT /* */ IN. Each byte keeps its offset.
 std::string with_comments_blanked(std::string_view text) {
   std::string blanked(text);
-  if (!text.contains("--") && !text.contains("/*")) return blanked;
   Tokens tokens(text);
   for (size_t at = 0; !tokens.next().empty(); at = tokens.end())
     for (; at < tokens.begin(); ++at) blanked[at] = text[at] == '\n' || text[at] == '\r' ? '\n' : ' ';
@@ -155,11 +154,12 @@ std::expected<std::vector<ParsedStatement>, SyntaxError> parse_text(std::string 
   if (const auto bounded = check_tree_size(text); !bounded) return std::unexpected(bounded.error());
   const auto parsed = std::make_shared<ParsedText>();
   parsed->text = std::move(text);
-  const std::string blanked = with_comments_blanked(parsed->text);
-  const PgQueryParseResult result = pg_query_parse(blanked.c_str());
+  const bool may_have_comments = parsed->text.contains("--") || parsed->text.contains("/*");
+  const std::string blanked = may_have_comments ? with_comments_blanked(parsed->text) : "";
+  const PgQueryParseResult result = pg_query_parse((may_have_comments ? blanked : parsed->text).c_str());
   std::optional<SyntaxError> error = read_tree(result, parsed->tree);
   pg_query_free_parse_result(result);
-  if (error) error->character = position_in_text(parsed->text, blanked, error->character);
+  if (error && may_have_comments) error->character = position_in_text(parsed->text, blanked, error->character);
   if (error) return std::unexpected(*error);
 
   std::vector<ParsedStatement> statements;

@@ -15,7 +15,7 @@ namespace {
 constexpr size_t syntax_bytes_per_byte = 24;
 
 std::unexpected<SqlError> located_in(const Script& script, SqlError error) {
-  const std::string_view before = std::string_view(script.text).substr(0, error.position);
+  const std::string_view before = std::string_view(*script.text).substr(0, error.position);
   error.position = count_characters(before) + (error.position - before.size());
   return std::unexpected(std::move(error));
 }
@@ -74,17 +74,17 @@ Task<SqlResult<std::shared_ptr<const Script>>> parse_script(Context& context, st
   CO_TRY_STATUS(hold(script->held, sizeof(Script) + text.size() * syntax_bytes_per_byte));
   std::optional<AsyncpgQuery> replaced = replace_asyncpg_query(text);
   script->takes_oids = replaced && replaced->takes_oids;
-  script->text = replaced ? std::move(replaced->text) : std::move(text);
+  script->text = std::make_shared<const std::string>(std::move(replaced ? replaced->text : text));
 
   const auto statements = std::make_shared<std::vector<std::shared_ptr<const Syntax>>>();
   auto job = [statements, sql = script->text]() -> SqlStatus {
-    TRY(auto trees, parse_sql(sql));
+    TRY(auto trees, parse_sql(*sql));
     TRY_STATUS(charge_work(0));  // a tree that nobody awaits is freed here, and not on the core
     *statements = std::move(trees);
     return {};
   };
   SqlStatus parsed;
-  if (script->text.size() > small_text_bytes_max)
+  if (script->text->size() > small_text_bytes_max)
     parsed = co_await compute(context, std::move(job));
   else
     parsed = job();
@@ -96,7 +96,7 @@ Task<SqlResult<std::shared_ptr<const Script>>> parse_script(Context& context, st
 Task<SqlResult<std::shared_ptr<const Binding>>> bind_statement(Context& context, const Requester& requester,
                                                                const Script& script, Binding binding) {
   binding.bytes = binding.parameters.values ? memory_of(*binding.parameters.values) : 0;
-  const bool is_small = script.text.size() <= small_text_bytes_max && binding.bytes <= small_input_bytes_max;
+  const bool is_small = script.text->size() <= small_text_bytes_max && binding.bytes <= small_input_bytes_max;
   const SessionCatalog known(context.database, requester, binding);
   SqlResult<std::shared_ptr<Binding>> bound = co_await bind_once(context, known, binding, is_small);
   if (!bound) {

@@ -13,7 +13,7 @@ struct Script {
   ~Script();
 
   Context& context;
-  std::string text;
+  std::shared_ptr<const std::string> text;  // shared with the thread that parses it
   std::vector<std::shared_ptr<const Syntax>> statements;
   bool takes_oids = false;  // see AsyncpgQuery
   MemoryShare::Hold held;
