@@ -290,7 +290,7 @@ Task<Status> AntiEntropy::exchange(const RequestView& view, uint32_t table, Node
       std::vector<ReadResult> both(2);
       CO_TRY(both[0], ReadResult::decode(own));
       CO_TRY(both[1], ReadResult::decode(theirs));
-      CO_TRY(MergedResults merged, merge_results(command, std::move(both)));
+      CO_TRY(MergedResults merged, merge_results(command, both));
       uint64_t moved_bytes = theirs.size();
       for (const Bytes& pushed : merged.repairs[1]) moved_bytes += pushed.size();
       // A new replica of a shard that moves has missed nothing.

@@ -447,13 +447,13 @@ struct Coordinator::ReadState : Tally, std::enable_shared_from_this<ReadState> {
   bool equal() const {
     return std::ranges::adjacent_find(answers, std::ranges::not_equal_to(), digest) == answers.end();
   }
-  Result<MergedResults> merge() const {
-    std::vector<ReadResult> results;
-    for (const Answer& answer : answers) {
-      TRY(ReadResult result, ReadResult::decode(answer.bytes));
-      results.push_back(std::move(result));
+  std::vector<ReadResult> decoded;  // of the first answers, whose bytes are freed: a row may have 16 MiB
+  Result<MergedResults> merge() {
+    while (decoded.size() < answers.size()) {
+      TRY(ReadResult result, ReadResult::decode(std::exchange(answers[decoded.size()].bytes, {})));
+      decoded.push_back(std::move(result));
     }
-    return merge_results(command, std::move(results));
+    return merge_results(command, decoded);
   }
   bool ready() const { return reached() && data_present(); }
   bool over() const { return ready() || (outstanding == 0 && spare == 0); }
@@ -664,6 +664,7 @@ Task<Served<ReadPage>> Coordinator::reconcile(std::shared_ptr<ReadState> first, 
   state->view = first->view;
   state->deadline = deadline;
   state->command = first->command;
+  first->answers.clear();
   // With a limit in each partition an answer would not say what it left out there.
   state->command.per_partition_limit = UINT32_MAX;
   for (NodeId node : route.requirement.all_counted())
@@ -676,9 +677,8 @@ Task<Served<ReadPage>> Coordinator::reconcile(std::shared_ptr<ReadState> first, 
 
   RequestFailure failed = failure(RequestFailure::Kind::timeout, "replicas that differ could not be repaired");
   failed.data_present = true;
-  for (size_t merged_answers = 0; merged_answers < state->answers.size();) {
+  while (state->decoded.size() < state->answers.size()) {
     if (state->has_long_answer()) co_await long_turn();
-    merged_answers = state->answers.size();
     auto merged = state->merge();
     if (!merged) co_return std::unexpected(failure_of(merged.error()));
     Tally complete;
@@ -688,6 +688,7 @@ Task<Served<ReadPage>> Coordinator::reconcile(std::shared_ptr<ReadState> first, 
       complete.answered(node, true);
     }
     if (complete.reached()) {
+      state->decoded.clear();
       auto live = live_page(state->command, merged->merged.encode());
       if (!live) co_return std::unexpected(failure_of(live.error()));
       limit_page(state->command, *live);
@@ -696,7 +697,7 @@ Task<Served<ReadPage>> Coordinator::reconcile(std::shared_ptr<ReadState> first, 
     failed.required = complete.missed().required;
     failed.received = complete.missed().received;
     // A replica took no write, for its disk may be full. One that has not answered yet may have everything.
-    while (state->outstanding > 0 && state->answers.size() == merged_answers) co_await state->changed.wait();
+    while (state->outstanding > 0 && state->answers.size() == state->decoded.size()) co_await state->changed.wait();
   }
   co_return std::unexpected(std::move(failed));
 }

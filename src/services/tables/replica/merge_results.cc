@@ -137,7 +137,7 @@ class PartitionMerger {
 
 }  // namespace
 
-Result<MergedResults> merge_results(const ReadCommand& command, std::vector<ReadResult> answers) {
+Result<MergedResults> merge_results(const ReadCommand& command, std::vector<ReadResult>& answers) {
   MergedResults out;
   out.repairs.resize(answers.size());
   out.merged.complete = !cut_to_common(command, answers, out.merged.next);

@@ -12,7 +12,7 @@ struct MergedResults {
   std::vector<std::vector<Bytes>> repairs;
 };
 
-/// `answers` come from the same command. Covers only what all of them cover. Errors: corrupt.
-Result<MergedResults> merge_results(const ReadCommand& command, std::vector<ReadResult> answers);
+/// `answers` come from the same command. Each is cut back to what all of them cover. Errors: corrupt.
+Result<MergedResults> merge_results(const ReadCommand& command, std::vector<ReadResult>& answers);
 
 }  // namespace asterism::tables

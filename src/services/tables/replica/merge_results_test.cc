@@ -184,7 +184,7 @@ TEST(MergeResults, PagesOfAnyReplicasShowWhatAllKnowTogether) {
     for (; pages < 500; ++pages) {
       std::vector<ReadResult> answers;
       for (auto& replica : replicas) answers.push_back(replica.read(command));
-      auto merged = merge_results(command, std::move(answers));
+      auto merged = merge_results(command, answers);
       ASSERT_TRUE(merged);
       for (size_t i = 0; i < replicas.size(); ++i)
         for (const Bytes& repair : merged->repairs[i]) replicas[i].write(repair);
@@ -221,7 +221,7 @@ TEST(MergeResults, PagesOfAnyReplicasShowWhatAllKnowTogether) {
     // Once more: nothing is left to repair.
     std::vector<ReadResult> answers;
     for (auto& replica : replicas) answers.push_back(replica.read(everything));
-    auto merged = merge_results(everything, std::move(answers));
+    auto merged = merge_results(everything, answers);
     ASSERT_TRUE(merged);
     for (const auto& repairs : merged->repairs) ASSERT_TRUE(repairs.empty()) << "seed " << seed;
   }
@@ -246,7 +246,8 @@ TEST(MergeResults, LargeRepairsAreCut) {
   command.token = 'a';
   command.partition_key = "a";
   command.slices = {{Bytes(1, '\1'), {}}};
-  auto merged = merge_results(command, {full.read(command), empty.read(command)});
+  std::vector answers{full.read(command), empty.read(command)};
+  auto merged = merge_results(command, answers);
   ASSERT_TRUE(merged);
   EXPECT_TRUE(merged->repairs[0].empty());
   EXPECT_GT(merged->repairs[1].size(), 10u);
@@ -263,7 +264,8 @@ TEST(MergeResults, DamagedAnswersAreCorrupt) {
   ReadResult a, b;
   a.partitions = {{1, "k", "", "", {{"c", "garbage"}}}};
   b.partitions = {{1, "k", "", "", {{"c", "rubbish"}}}};
-  EXPECT_FALSE(merge_results(command, {a, b}));
+  std::vector answers{a, b};
+  EXPECT_FALSE(merge_results(command, answers));
   EXPECT_FALSE(live_page(command, a.encode()));
 }
 

@@ -171,7 +171,8 @@ void compare(Replica& a, Replica& b) {
   ReadCommand command;
   command.table = table;
   command.single = false;
-  MergedResults merged = must(merge_results(command, {a.read(), b.read()}));
+  std::vector answers{a.read(), b.read()};
+  MergedResults merged = must(merge_results(command, answers));
   for (Bytes& repair : merged.repairs[0]) a.repair(std::move(repair));
   for (Bytes& repair : merged.repairs[1]) b.repair(std::move(repair));
 }
