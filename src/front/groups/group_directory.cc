@@ -1,6 +1,7 @@
 #include "front/groups/group_directory.h"
 
 #include "engine/runtime/timeout.h"
+#include "front/groups/propose_idempotent.h"
 #include "front/groups/replay.h"
 
 namespace asterism::group_set {
@@ -43,8 +44,7 @@ Task<Status> DirectorySection::publish(uint32_t count, Instant deadline) {
   Create command;
   *command.mutable_layout() = own_layout_;
   command.set_count(count);
-  CO_TRY_STATUS(co_await member_.metadata.propose(options_.name, command.SerializeAsString(), deadline));
-  co_return Status{};
+  co_return co_await propose_idempotent(member_, options_.name, command.SerializeAsString(), deadline);
 }
 
 Task<Status> DirectorySection::await_split(uint32_t number, uint32_t depth, Instant deadline) {
@@ -71,8 +71,7 @@ Task<Status> DirectorySection::create(uint32_t number, Instant deadline) {
   *command.mutable_layout() = own_layout_;
   command.set_number(number);
   for (const NodeId node : member_.down_for_placement()) command.add_down(node.value);
-  CO_TRY_STATUS(co_await member_.metadata.propose(options_.name, command.SerializeAsString(), deadline));
-  co_return Status{};
+  co_return co_await propose_idempotent(member_, options_.name, command.SerializeAsString(), deadline);
 }
 
 Result<Bytes> DirectorySection::apply(uint64_t index, BytesView command) {

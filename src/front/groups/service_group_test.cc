@@ -129,6 +129,18 @@ TEST(ServiceGroup, IsCreatedOnceAtItsFirstUse) {
   EXPECT_EQ(cluster.node(0).cluster.groups().all().size(), 1u);
 }
 
+TEST(ServiceGroup, ItsFirstUseOutlastsTheLeaderOfTheMetadata) {
+  Cluster cluster;
+  cluster.simulation.run_for(5s);
+  const uint32_t leader = cluster.node(0).metadata.leader().value - 1;
+  for (uint32_t other = 0; other < machines; ++other)
+    if (other != leader) cluster.simulation.network().clog(leader, other, 8s);
+  const Result<Bytes> outcome = cluster.tell(leader, "first");
+  ASSERT_TRUE(outcome) << outcome.error().message;
+  EXPECT_EQ(cluster.ask(leader).value(), "1");
+  EXPECT_EQ(cluster.node(leader).cluster.groups().all().size(), 1u);
+}
+
 /// Gives the map the texts "0", "1" and so on, 1,000 at a time. With `breaks`, an error follows them.
 Task<Result<Bytes>> replace_texts(Node& node, uint64_t count, bool breaks) {
   uint64_t given = 0;
