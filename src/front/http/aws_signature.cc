@@ -2,23 +2,17 @@
 
 #include <fmt/ranges.h>
 
-#include <ranges>
-
 #include "engine/base/ascii.h"
 #include "engine/base/base64.h"
 #include "engine/base/calendar.h"
+#include "engine/base/contains.h"
 #include "engine/base/digest.h"
+#include "engine/base/split.h"
 #include "front/access/chosen_secret.h"
 
 namespace asterism {
 
 namespace {
-
-std::vector<BytesView> signature_parts(BytesView text, char separator) {
-  std::vector<BytesView> parts;
-  for (const auto part : std::views::split(text, separator)) parts.emplace_back(part);
-  return parts;
-}
 
 BytesView exact_text_member(const std::string* value) { return value != nullptr ? BytesView(*value) : ""; }
 
@@ -42,12 +36,12 @@ std::string canonical_request(const HttpRequest& request, const AwsSignature& si
   text += fmt::format("\n{}\n", canonical_query(request, signature));
   std::map<std::string, std::vector<std::string>, std::less<>> headers;
   for (const auto& [name, value] : request.headers) {
-    std::vector<BytesView> words = signature_parts(value, ' ');
+    std::vector<BytesView> words = split_text<BytesView>(value, " ");
     std::erase(words, "");
     headers[folded(name)].push_back(fmt::to_string(fmt::join(words, " ")));
   }
   // A name that is given twice would make the text grow with the square of the head.
-  for (const BytesView name : signature_parts(signature.signed_headers, ';'))
+  for (const BytesView name : split_text<BytesView>(signature.signed_headers, ";"))
     if (const auto header = headers.extract(std::string(name)))
       text += fmt::format("{}:{}\n", name, fmt::join(header.mapped(), ","));
   return fmt::format("{}\n{}\n{}", text, signature.signed_headers, payload_hash);
@@ -70,7 +64,7 @@ const Role* role_of_access_key(const AccessState& access, BytesView key_id) {
 }
 
 std::optional<AwsSignature> AwsSignature::of_credential(BytesView credential) {
-  const std::vector<BytesView> parts = signature_parts(credential, '/');
+  const std::vector<BytesView> parts = split_text<BytesView>(credential, "/");
   if (parts.size() != 5) return std::nullopt;
   return AwsSignature{
       .key_id = parts[0], .scope = credential.substr(parts[0].size() + 1), .region = parts[2], .service = parts[3]};
@@ -105,14 +99,12 @@ std::optional<AwsSignature> AwsSignature::in_query(const HttpRequest& request) {
 }
 
 bool AwsSignature::covers(BytesView header) const {
-  for (const auto name : std::views::split(signed_headers, ';'))
-    if (BytesView(name) == header) return true;
-  return false;
+  return contains(split_text<BytesView>(signed_headers, ";"), header);
 }
 
 Bytes AwsSignature::signing_key(BytesView secret) const {
   Bytes key = Bytes("AWS4").append(secret);
-  for (const BytesView part : signature_parts(scope, '/')) key = hmac_sha256(key, part);
+  for (const BytesView part : split_text<BytesView>(scope, "/")) key = hmac_sha256(key, part);
   return key;
 }
 

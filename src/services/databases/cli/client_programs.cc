@@ -1,8 +1,8 @@
 #include "services/databases/cli/client_programs.h"
 
 #include <charconv>
-#include <ranges>
 
+#include "engine/base/split.h"
 #include "engine/runtime/programs.h"
 #include "engine/runtime/real/files.h"
 #include "engine/runtime/real/process.h"
@@ -28,13 +28,6 @@ void keep_end(Bytes& kept, BytesView more, size_t bytes_max) {
   kept.erase(0, kept.size() - std::min(kept.size(), bytes_max));
 }
 
-std::vector<std::string> split_at(std::string_view text, char separator) {
-  std::vector<std::string> parts;
-  for (const auto part : std::views::split(text, separator))
-    if (!part.empty()) parts.emplace_back(part.begin(), part.end());
-  return parts;
-}
-
 std::vector<std::string> program_folders() {
   std::vector<std::string> folders;
   std::vector<std::string> prefixes{"/usr"};
@@ -42,14 +35,15 @@ std::vector<std::string> program_folders() {
   for (const std::string& prefix : prefixes)
     for (const std::string& version : list_folder(prefix + "/lib/postgresql").value_or(std::vector<std::string>()))
       folders.push_back(fmt::format("{}/lib/postgresql/{}/bin", prefix, version));
-  for (const std::string& folder : split_at(environment("PATH").value_or(""), ':'))
+  for (const std::string& folder : split_text(environment("PATH").value_or(""), ":"))
     if (folder.starts_with('/')) folders.push_back(folder);
   return folders;
 }
 
 Result<std::vector<std::string>> variables_for(const Connection* connection) {
   TRY(const Bytes own, read_file("/proc/self/environ"));
-  std::vector<std::string> variables = split_at(own, '\0');
+  std::vector<std::string> variables = split_text(own, {"\0", 1});
+  std::erase(variables, "");
   if (connection == nullptr) return variables;
   const auto remove = [&](std::string_view start) {
     std::erase_if(variables, [&](const std::string& variable) { return variable.starts_with(start); });

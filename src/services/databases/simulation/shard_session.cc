@@ -2,9 +2,8 @@
 
 #include <fmt/ranges.h>
 
-#include <ranges>
-
 #include "engine/base/contains.h"
+#include "engine/base/split.h"
 #include "services/databases/simulation/processes.h"
 
 namespace asterism::databases::model {
@@ -13,17 +12,11 @@ namespace {
 
 constexpr Duration modelled_lock_timeout = 400ms;
 
-std::vector<std::string> parts_of(std::string_view text, std::string_view separator) {
-  std::vector<std::string> parts;
-  for (const auto part : std::views::split(text, separator)) parts.emplace_back(part.begin(), part.end());
-  return parts;
-}
-
 /// Those between the parentheses behind the mark, without quotes.
 std::vector<std::string> arguments_of(std::string_view statement, std::string_view mark) {
   std::string all = text_between(statement, fmt::format("{}(", mark), ")");
   std::erase(all, '\'');
-  return parts_of(all, ", ");
+  return split_text(all, ", ");
 }
 
 std::string layout_text(const ShardData& data) {
@@ -90,7 +83,7 @@ Task<Result<bool>> ShardSession::answer(std::string text) {
   const bool is_of_view =
       text.contains("'key_obstacle'") || text.ends_with("-- logged_table") || text.contains("FROM public.numbers");
   if (is_of_view) co_return false;
-  const std::vector<std::string> statements = text.starts_with("DO ") ? std::vector{text} : parts_of(text, "; ");
+  const std::vector<std::string> statements = text.starts_with("DO ") ? std::vector{text} : split_text(text, "; ");
   if (!std::ranges::all_of(statements, step_for)) co_return false;
   Status done;
   for (const std::string& statement : statements)
@@ -211,7 +204,7 @@ Task<Status> ShardSession::install(std::string statement) {
   write({"created", std::to_string(server_.wal.end())});
   const std::vector<std::string> place = arguments_of(statement, "pg_shards.place VALUES ");
   write({"place", place.at(2), place.at(3), arguments_of(statement, "pg_shards.version VALUES ").at(1)});
-  for (const std::string& line : parts_of(statement, "\n")) {
+  for (const std::string& line : split_text(statement, "\n")) {
     Effect shard = arguments_of(line, "pg_shards.map VALUES ");
     shard.insert(shard.begin(), "map");
     if (shard.size() > 1) write(shard);
@@ -286,7 +279,7 @@ Task<Status> ShardSession::forget_decisions(std::string statement) {
     show({std::to_string(decisions.size())});
     co_return Status();
   }
-  const std::vector<std::string> needed = parts_of(text_between(statement, "{", "}"), ",");
+  const std::vector<std::string> needed = split_text(text_between(statement, "{", "}"), ",");
   const size_t seen = std::min<size_t>(decisions.size(), std::stoull(text_between(statement, "'", "'")));
   for (size_t i = 0; i < seen; ++i)
     if (!decisions[i].empty() && !contains(needed, decisions[i])) write({"forget", std::to_string(i)});
@@ -370,7 +363,7 @@ Task<Status> ShardSession::copy_in(std::string) {
   while (true) {
     CO_TRY(const wire::Message message, co_await link_.receive());
     if (message.type == wire::frontend::copy_done) co_return Status();
-    const std::vector<std::string> row = parts_of(message.body, " ");
+    const std::vector<std::string> row = split_text(message.body, " ");
     write({"add", row.at(0), row.at(1)});
   }
 }

@@ -4,12 +4,12 @@
 
 #include <algorithm>
 #include <functional>
-#include <ranges>
 #include <set>
 #include <span>
 
 #include "engine/base/ascii.h"
 #include "engine/base/parse_as.h"
+#include "engine/base/split.h"
 #include "engine/base/utf8.h"
 
 namespace asterism::jobs {
@@ -94,12 +94,6 @@ auto wrong_option(fmt::format_string<Args...> format, Args&&... args) {
 bool is_word_character(char c) { return is_digit(c) || (to_lower(c) >= 'a' && to_lower(c) <= 'z') || c == '_'; }
 bool is_identifier(Text text) { return !text.empty() && std::ranges::all_of(text, is_word_character); }
 
-std::vector<std::string> parts_of(Text text, char separator) {
-  std::vector<std::string> parts;
-  for (const auto part : std::views::split(text, separator)) parts.emplace_back(part.begin(), part.end());
-  return parts;
-}
-
 template <class Number>
 Status read_number(Text name, Text text, uint64_t least, uint64_t most, Number& out) {
   const auto number = parse_as<uint64_t>(text);
@@ -115,8 +109,8 @@ Text class_name(Text text) { return text.starts_with("org.apache.hadoop.") ? tex
 Result<Place> parse_table(Text text) {
   Place place{Place::Kind::table, std::string(text.substr(0, text.find('(')))};
   text.remove_prefix(place.name.size());
-  if (text.ends_with(')')) place.columns = parts_of(text.substr(1, text.size() - 2), ',');
-  const auto names = parts_of(place.name, '.');
+  if (text.ends_with(')')) place.columns = split_text(text.substr(1, text.size() - 2), ",");
+  const auto names = split_text(place.name, ".");
   if (names.size() != 2 || text.empty() != place.columns.empty() || !std::ranges::all_of(names, is_identifier) ||
       !std::ranges::all_of(place.columns, is_identifier))
     return wrong_option("name a table as table:KEYSPACE.TABLE or table:KEYSPACE.TABLE(COLUMN,COLUMN)");
@@ -129,7 +123,7 @@ Result<Place> parse_topic(Text text) {
   if (name.empty() || name.size() > 249 || !std::ranges::all_of(name, is_allowed))
     return wrong_option("a topic's name has 1 to 249 letters, digits, dots, dashes and underscores");
   Place place{Place::Kind::topic, std::string(name)};
-  if (name != text) place.columns = parts_of(text.substr(name.size() + 1, text.size() - name.size() - 2), ',');
+  if (name != text) place.columns = split_text(text.substr(name.size() + 1, text.size() - name.size() - 2), ",");
   for (const std::string& column : place.columns)
     if (std::ranges::count(topic_columns, column) == 0)
       return wrong_option("a topic has the columns {}, and not \"{}\"", fmt::join(topic_columns, ", "), column);
@@ -157,7 +151,7 @@ Result<uint64_t> parse_interval(Text text) {
 /// "2,city", and for the job sort also "price:nr".
 Result<std::vector<Column>> parse_columns(Text option, Text text, const Spec& spec) {
   std::vector<Column> columns;
-  for (std::string& name : parts_of(text, ',')) {
+  for (std::string& name : split_text(text, ",")) {
     Column& column = columns.emplace_back();
     const size_t colon = spec.builtin == Builtin::sort ? name.rfind(':') : Text::npos;
     if (colon != Text::npos && name.find_first_not_of("nr", colon + 1) == Text::npos) {
@@ -186,7 +180,7 @@ Result<Place> parse_place(Text text, Text user) {
   if (path.empty()) return wrong_option("a path is empty");
   if (!path.starts_with('/')) path = fmt::format("/user/{}/{}", user, path);
   Place place;
-  for (const std::string& part : parts_of(path, '/')) {
+  for (const std::string& part : split_text(path, "/")) {
     if (part == "..") return wrong_option("the path {} has \"..\" in it", text);
     if (!part.empty() && part != ".") place.name += "/" + part;
   }
@@ -296,7 +290,7 @@ class SpecParser {
     } else if (option == "-mapper" || option == "-combiner" || option == "-reducer") {
       return take_command(option, value);
     } else if (option == "-file" || option == "-files" || option == "-archives") {
-      for (const std::string& path : option == "-file" ? std::vector{std::string(value)} : parts_of(value, ','))
+      for (const std::string& path : option == "-file" ? std::vector{std::string(value)} : split_text(value, ","))
         TRY_STATUS(take_file(path, option == "-archives"));
     } else if (option == "-cacheFile" || option == "-cacheArchive") {
       return take_file(value, option == "-cacheArchive");
@@ -369,7 +363,7 @@ class SpecParser {
     } else {
       return wrong_option("{} is no option of jobs here: asterism job run --help lists them", option);
     }
-    if (std::ranges::count(parts_of(known, ' '), name)) return {};
+    if (std::ranges::count(split_text(known, " "), name)) return {};
     return fail(ErrorCode::unsupported, "{} {} is not supported: Java classes do not run here, and built in are {}",
                 option, value, known);
   }
@@ -761,7 +755,7 @@ Result<std::vector<std::string>> brace_alternatives(std::string_view pattern) {
       for (std::string& each : all) each += pattern[0];
       continue;
     }
-    const auto choices = parts_of(pattern.substr(1, close - 1), ',');
+    const auto choices = split_text(pattern.substr(1, close - 1), ",");
     if (choices.size() * all.size() > alternatives_max)
       return fail(ErrorCode::too_large, "a path has at most {} alternatives", alternatives_max);
     for (const std::string& before : std::exchange(all, {}))

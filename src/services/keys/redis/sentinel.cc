@@ -1,6 +1,7 @@
 #include "services/keys/redis/sentinel.h"
 
 #include "engine/base/ascii.h"
+#include "engine/base/split.h"
 #include "services/keys/redis/local_commands.h"
 #include "services/keys/resp/glob.h"
 
@@ -14,14 +15,8 @@ static bool is_sentinel_name(BytesView name) {
   return !name.empty() && name.size() <= sentinel_name_bytes_max && std::ranges::all_of(name, is_visible);
 }
 
-static std::vector<Bytes> split_sentinel_names(std::string_view text) {
-  std::vector<Bytes> names;
-  for (const auto part : std::views::split(text, ',')) names.emplace_back(part.begin(), part.end());
-  return names;
-}
-
 Status check_sentinel_names(std::string_view text) {
-  const std::vector<Bytes> names = split_sentinel_names(text);
+  const std::vector<Bytes> names = split_text(text, ",");
   if (!names.empty() && names.size() <= sentinel_names_max && std::ranges::all_of(names, is_sentinel_name)) return {};
   return fail(ErrorCode::invalid_argument, "must be 1 to {} names with commas between them, and without spaces",
               sentinel_names_max);
@@ -31,7 +26,7 @@ Sentinel::Sentinel(const ServiceContext& context, KeyGroups& groups, const std::
     : context_(context),
       groups_(groups),
       clients_(clients),
-      names_(split_sentinel_names(context.settings.text(sentinel_names_setting))),
+      names_(split_text(context.settings.text(sentinel_names_setting), ",")),
       tasks_(context.executor) {}
 
 const NodeInfo* Sentinel::with_port(NodeId id) const {
