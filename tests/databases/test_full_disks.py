@@ -193,7 +193,8 @@ def test_a_base_backup_that_does_not_fit_is_given_up(cluster):
     sql(cluster, "CREATE TABLE noise AS SELECT (SELECT string_agg(sha512(int4send(16 * i + j)), '')"
                  " FROM generate_series(0, 15) j) FROM generate_series(1, 36000) i")
     wait_until(lambda: not any(each.get("lag_bytes") for each in instance(cluster)["servers"]), 30, "the replay", every=0.2)
-    with filled(cluster, range(3), 50):
+    # A base backup may take what is free above 64 MiB. The nodes may have nothing more to free.
+    with filled(cluster, range(3), 90):
         await_words(cluster, "has no room for it", 85)
         sql(cluster, "DROP TABLE noise")
         wait_until(lambda: takes(cluster), 60, "a write", every=0.2)
