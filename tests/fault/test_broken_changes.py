@@ -108,9 +108,6 @@ def test_the_only_replica_dies_while_it_is_copied(cluster):
 def test_a_joining_node_is_killed_while_it_gets_snapshots(cluster, way_out):
     topics = [Topic(cluster, f"of{replicas}", "segment.bytes=300000", partitions=16, replicas=replicas)
               for replicas in (1, 2)]
-    for topic in topics:
-        topic.append(10, 300_000)
-        topic.delete_before(8)
     slow_down_changes(cluster)
 
     def begun_files():
@@ -118,13 +115,16 @@ def test_a_joining_node_is_killed_while_it_gets_snapshots(cluster, way_out):
         return {path for path in segments(cluster, 3) if int(path.stem) > 0}
 
     with Load(cluster):
-        seen = set()
-        for _ in range(3):
+        for first_kept in 1, 4, 7:
+            # The log begins beyond all that n4 has, so each partition needs a new snapshot.
+            for topic in topics:
+                topic.append(3, 300_000)
+                topic.delete_before(first_kept)
+            seen = begun_files()
             with begun(cluster, "add"):
                 note_process(cluster, 3)
                 wait_until(lambda: begun_files() - seen, 60, "a snapshot to arrive", every=0.001)
                 cluster.kill(3)
-            seen = begun_files()
         with begun(cluster, "add") as adding:
             note_process(cluster, 3)
             wait_until(lambda: own_status(cluster.nodes[3]), 60, "n4 to run")
@@ -137,7 +137,7 @@ def test_a_joining_node_is_killed_while_it_gets_snapshots(cluster, way_out):
         for topic in topics:
             topic.append(1)
             lines = must(cluster, "consume", topic.name).splitlines()
-            assert sorted(map(int, lines)) == sorted([8, 9, 10] * 16)
+            assert sorted(map(int, lines)) == sorted([7, 8, 9] * 16)
 
 
 @pytest.mark.parametrize("action", ["replace", "remove"])
