@@ -32,6 +32,8 @@ class PieceWriter {
   void sized(BytesView value) {
     varint(value.size());
     flush();
+    if (value.size() >= large_row_bytes)
+      out_.reserve(out_.size() + value.size() + large_row_bytes);  // for what follows
     out_.append(value);
   }
 
