@@ -48,8 +48,6 @@ class FileCipher {
   }
 
  private:
-  static const unsigned char* octets(BytesView bytes) { return reinterpret_cast<const unsigned char*>(bytes.data()); }
-
   bool finish() {
     unsigned char rest[EVP_MAX_BLOCK_LENGTH];
     int size = 0;

@@ -12,6 +12,8 @@ namespace asterism {
 /// An owned run of bytes, and a view of one that its owner keeps alive. They hold any byte, not only text.
 using Bytes = std::string;
 using BytesView = std::string_view;
+/// The bytes as libraries in C take them.
+inline const unsigned char* octets(BytesView bytes) { return reinterpret_cast<const unsigned char*>(bytes.data()); }
 
 template <class Int>
 Int load_big_endian(const char* from) {

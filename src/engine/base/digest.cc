@@ -32,8 +32,7 @@ Bytes digest_of(Digest kind, BytesView bytes) {
 Bytes hmac_of(Digest kind, BytesView key, BytesView message) {
   unsigned char digest[EVP_MAX_MD_SIZE];
   unsigned digest_bytes = 0;
-  const auto* octets = reinterpret_cast<const unsigned char*>(message.data());
-  ASSERT(HMAC(evp_algorithm(kind), key.data(), static_cast<int>(key.size()), octets, message.size(), digest,
+  ASSERT(HMAC(evp_algorithm(kind), key.data(), static_cast<int>(key.size()), octets(message), message.size(), digest,
               &digest_bytes) != nullptr);
   return {reinterpret_cast<const char*>(digest), digest_bytes};
 }

@@ -20,8 +20,6 @@ const secp256k1_context* curve() {
   return context;
 }
 
-const unsigned char* unsigned_bytes(BytesView bytes) { return reinterpret_cast<const unsigned char*>(bytes.data()); }
-
 /// The halves of HMAC-SHA512.
 std::pair<Hash, Hash> hmac_halves(BytesView key, BytesView message) {
   const Bytes mac = hmac_of(Digest::sha512, key, message);
@@ -54,8 +52,8 @@ Result<ExtendedKey> ExtendedKey::of_mnemonic(std::string_view words) {
     return fail(ErrorCode::invalid_argument, "a mnemonic has 12, 15, 18, 21 or 24 words of the letters a to z");
   constexpr BytesView salt = "mnemonic";
   FixedBytes<64> seed;
-  ASSERT(PKCS5_PBKDF2_HMAC(phrase.data(), static_cast<int>(phrase.size()), unsigned_bytes(salt), salt.size(),
-                           seed_rounds, EVP_sha512(), sizeof seed.bytes, seed.bytes.data()) == 1);
+  ASSERT(PKCS5_PBKDF2_HMAC(phrase.data(), static_cast<int>(phrase.size()), octets(salt), salt.size(), seed_rounds,
+                           EVP_sha512(), sizeof seed.bytes, seed.bytes.data()) == 1);
   const auto [key, code] = hmac_halves("Bitcoin seed", seed.view());
   if (auto master = of_private(key, code)) return std::move(*master);
   return fail(ErrorCode::invalid_argument, "this mnemonic gives no key");
@@ -72,7 +70,7 @@ std::optional<ExtendedKey> ExtendedKey::child(uint32_t number) const {
     return of_private(key, code);
   }
   secp256k1_pubkey point;
-  if (secp256k1_ec_pubkey_parse(curve(), &point, unsigned_bytes(public_key), public_key.size()) == 0 ||
+  if (secp256k1_ec_pubkey_parse(curve(), &point, octets(public_key), public_key.size()) == 0 ||
       secp256k1_ec_pubkey_tweak_add(curve(), &point, tweak.bytes.data()) == 0)
     return std::nullopt;
   return ExtendedKey{code, compress_point(point)};

@@ -17,7 +17,6 @@ struct OpenSslFree {
 template <class T>
 using OpenSsl = std::unique_ptr<T, OpenSslFree>;
 
-inline const unsigned char* octets(BytesView bytes) { return reinterpret_cast<const unsigned char*>(bytes.data()); }
 inline unsigned char* writable_octets(char* bytes) { return reinterpret_cast<unsigned char*>(bytes); }
 
 }  // namespace asterism::content

@@ -15,12 +15,10 @@ namespace {
 
 constexpr size_t cipher_block_bytes = 16, stored_key_bytes = 32, key_fingerprint_bytes = 4, random_nonce_bytes = 16;
 
-const unsigned char* cipher_input(BytesView bytes) { return reinterpret_cast<const unsigned char*>(bytes.data()); }
-
 void run_cipher(EVP_CIPHER_CTX* cipher, BytesView in, Bytes& out) {
   int written = 0;
   out.resize(in.size());
-  const int done = EVP_CipherUpdate(cipher, reinterpret_cast<unsigned char*>(out.data()), &written, cipher_input(in),
+  const int done = EVP_CipherUpdate(cipher, reinterpret_cast<unsigned char*>(out.data()), &written, octets(in),
                                     static_cast<int>(in.size()));
   ASSERT(done == 1 && static_cast<size_t>(written) == in.size());
 }
@@ -36,7 +34,7 @@ Bytes KeyStream::apply(uint64_t offset, BytesView bytes) const {
   const std::unique_ptr<EVP_CIPHER_CTX, decltype(&EVP_CIPHER_CTX_free)> cipher(EVP_CIPHER_CTX_new(),
                                                                                EVP_CIPHER_CTX_free);
   const int begun =
-      EVP_CipherInit_ex(cipher.get(), EVP_aes_256_ctr(), nullptr, cipher_input(key_), cipher_input(counter), /*enc=*/1);
+      EVP_CipherInit_ex(cipher.get(), EVP_aes_256_ctr(), nullptr, octets(key_), octets(counter), /*enc=*/1);
   ASSERT(begun == 1);
   Bytes out;
   run_cipher(cipher.get(), Bytes(offset % cipher_block_bytes, '\0'), out);  // skips the beginning of the first block

@@ -14,8 +14,6 @@ constexpr uint8_t with_aes_gcm = 0, with_chacha20_poly1305 = 1;
 
 using CipherContext = std::unique_ptr<EVP_CIPHER_CTX, decltype(&EVP_CIPHER_CTX_free)>;
 
-const unsigned char* octets(BytesView bytes) { return reinterpret_cast<const unsigned char*>(bytes.data()); }
-
 std::optional<Bytes> derive_body_key(Bytes secret, Bytes salt) {
   constexpr size_t key_bytes = 32;
   Bytes key(key_bytes, '\0');

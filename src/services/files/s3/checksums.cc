@@ -118,19 +118,18 @@ Checksum::Checksum(Checksum&&) noexcept = default;
 Checksum::~Checksum() = default;
 
 void Checksum::add(BytesView bytes) {
-  const auto* octets = reinterpret_cast<const unsigned char*>(bytes.data());
   if (kind_ == ChecksumKind::crc32)
-    crc_ = crc32_gzip_refl(static_cast<uint32_t>(crc_), octets, bytes.size());
+    crc_ = crc32_gzip_refl(static_cast<uint32_t>(crc_), octets(bytes), bytes.size());
   else if (kind_ == ChecksumKind::crc32c)
     crc_ = crc32c(bytes, static_cast<uint32_t>(crc_));
   else if (kind_ == ChecksumKind::crc64nvme)
     crc_ = crc64nvme(bytes, crc_);
   else if (state_->digest)
-    ASSERT(EVP_DigestUpdate(state_->digest.get(), octets, bytes.size()) == 1);
+    ASSERT(EVP_DigestUpdate(state_->digest.get(), octets(bytes), bytes.size()) == 1);
   else if (state_->xxh64)
-    XXH64_update(state_->xxh64.get(), octets, bytes.size());
+    XXH64_update(state_->xxh64.get(), octets(bytes), bytes.size());
   else
-    XXH3_64bits_update(state_->xxh3.get(), octets, bytes.size());
+    XXH3_64bits_update(state_->xxh3.get(), octets(bytes), bytes.size());
 }
 
 Bytes Checksum::finish() {

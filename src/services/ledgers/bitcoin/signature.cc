@@ -20,8 +20,6 @@ const secp256k1_context* context() {
   return context;
 }
 
-const unsigned char* data(BytesView bytes) { return reinterpret_cast<const unsigned char*>(bytes.data()); }
-
 /// A positive integer in its shortest form.
 bool skip_strict_integer(ByteReader& in) {
   if (in.u8() != der_integer) return false;
@@ -99,7 +97,7 @@ bool has_low_s(BytesView signature) {
 bool verify_ecdsa(BytesView key, BytesView signature, const Hash& digest) {
   secp256k1_pubkey point;
   auto parsed = parse_lax(signature);
-  if (!parsed || secp256k1_ec_pubkey_parse(context(), &point, data(key), key.size()) == 0) return false;
+  if (!parsed || secp256k1_ec_pubkey_parse(context(), &point, octets(key), key.size()) == 0) return false;
   secp256k1_ecdsa_signature_normalize(context(), &*parsed, &*parsed);  // the library takes no other
   return secp256k1_ecdsa_verify(context(), &*parsed, digest.bytes.data(), &point) == 1;
 }
@@ -107,7 +105,8 @@ bool verify_ecdsa(BytesView key, BytesView signature, const Hash& digest) {
 bool verify_schnorr(const Hash& key, BytesView signature, const Hash& digest) {
   secp256k1_xonly_pubkey point;
   return signature.size() == 64 && secp256k1_xonly_pubkey_parse(context(), &point, key.bytes.data()) == 1 &&
-         secp256k1_schnorrsig_verify(context(), data(signature), digest.bytes.data(), digest.bytes.size(), &point) == 1;
+         secp256k1_schnorrsig_verify(context(), octets(signature), digest.bytes.data(), digest.bytes.size(), &point) ==
+             1;
 }
 
 std::optional<Bytes> compressed_public_key(const Hash& private_key) {
@@ -143,7 +142,7 @@ std::optional<Bytes> sign_schnorr(const Hash& private_key, const Hash& digest) {
 
 bool is_public_key(BytesView key) {
   secp256k1_pubkey point;
-  return !key.empty() && secp256k1_ec_pubkey_parse(context(), &point, data(key), key.size()) == 1;
+  return !key.empty() && secp256k1_ec_pubkey_parse(context(), &point, octets(key), key.size()) == 1;
 }
 
 std::optional<Bytes> sign_message(const Hash& private_key, BytesView message) {
@@ -162,7 +161,7 @@ std::optional<Bytes> signer_of_message(BytesView signature, BytesView message) {
   const int mark = static_cast<uint8_t>(signature[0]) - message_mark;
   secp256k1_ecdsa_recoverable_signature parsed;
   secp256k1_pubkey point;
-  if (secp256k1_ecdsa_recoverable_signature_parse_compact(context(), &parsed, data(signature) + 1, mark & 3) == 0 ||
+  if (secp256k1_ecdsa_recoverable_signature_parse_compact(context(), &parsed, octets(signature) + 1, mark & 3) == 0 ||
       secp256k1_ecdsa_recover(context(), &point, &parsed, message_digest(message).bytes.data()) == 0)
     return std::nullopt;
   ledgers::FixedBytes<65> key;
