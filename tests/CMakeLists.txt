@@ -8,8 +8,10 @@ cmake_language(EVAL CODE "${suites}")
 ]])
 set_property(DIRECTORY PROPERTY TEST_INCLUDE_FILES ${CMAKE_CURRENT_BINARY_DIR}/suites.cmake)
 
+add_library(real_timers MODULE lib/real_timers.cc)
+
 get_property(unit_tests GLOBAL PROPERTY unit_tests)
-add_custom_target(quick_tests DEPENDS asterism ${unit_tests})
+add_custom_target(quick_tests DEPENDS asterism real_timers ${unit_tests})
 
 # A build that lacks services has only the quick tests.
 if(lacking_services)

@@ -1,7 +1,6 @@
 """One machine's clock is wrong by a year, and nothing expires or is stamped by it."""
 
 import concurrent.futures
-import glob
 import time
 
 import pytest
@@ -10,6 +9,7 @@ import requests
 import aws
 import cql
 import keys
+import wall_clock
 from applications import deploy, post
 from cluster import OTHER_PORT_OFFSET, Cluster, answers, command, own_status, wait_until
 
@@ -33,10 +33,7 @@ class MachineClock:
         self.file.write_text(f"{ahead_s:+}\n")
         cluster.kill(node)
         with monkeypatch.context() as environment:
-            for name, value in {"LD_PRELOAD": glob.glob("/usr/lib/*/faketime/libfaketime.so.1")[0],
-                                "FAKETIME_TIMESTAMP_FILE": self.file, "FAKETIME_CACHE_DURATION": 1,
-                                "FAKETIME_DONT_FAKE_MONOTONIC": 1, "NO_FAKE_STAT": 1}.items():
-                environment.setenv(name, str(value))
+            wall_clock.shift(environment, FAKETIME_TIMESTAMP_FILE=self.file, FAKETIME_CACHE_DURATION=1)
             cluster.start(node)
 
     def set(self, ahead_s):

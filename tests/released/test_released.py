@@ -1,11 +1,11 @@
 """The data folders of all releases open whole, with one replica behind the others."""
 
-import glob
 import subprocess
 import time
 
 import pytest
 
+import wall_clock
 from cluster import Cluster, command, own_status, wait_until
 from releases import FOLDER, NUMBERS, SERVICES
 
@@ -14,10 +14,7 @@ pytestmark = [pytest.mark.quick(seconds=60), pytest.mark.needs("all")]
 
 def go_back_to(moment, monkeypatch):
     """Sets the clock of new processes, because records, messages and groups expire some days after the recording."""
-    monkeypatch.setenv("LD_PRELOAD", glob.glob("/usr/lib/*/faketime/libfaketime.so.1")[0])
-    monkeypatch.setenv("FAKETIME", f"{moment - time.time():+.0f}")
-    monkeypatch.setenv("FAKETIME_DONT_FAKE_MONOTONIC", "1")
-    monkeypatch.setenv("NO_FAKE_STAT", "1")
+    wall_clock.shift(monkeypatch, FAKETIME=f"{moment - time.time():+.0f}")
 
 
 @pytest.mark.parametrize("release", SERVICES)
