@@ -20,8 +20,9 @@ uint32_t next_memory_allowance(uint32_t allowance, uint64_t resident_bytes, uint
 void MemoryGovernor::follow_bulk_data() {
   constexpr uint32_t bulk_looks = 10;
   if (std::exchange(has_passed_bulk_data, false)) bulk_looks_left_ = bulk_looks;
-  if (bulk_looks_left_ > 0) --bulk_looks_left_;
-  if (keep_freed_memory != nullptr) keep_freed_memory(bulk_looks_left_ > 0);
+  if (bulk_looks_left_ == 0 || keep_freed_memory == nullptr) return;
+  --bulk_looks_left_;
+  keep_freed_memory(bulk_looks_left_ > 0 && memory_allowance == whole_memory_allowance);
 }
 
 void MemoryGovernor::adjust() {

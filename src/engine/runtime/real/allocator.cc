@@ -8,16 +8,14 @@
 #include <new>
 
 #include "engine/base/bulk_data.h"
-#include "engine/base/memory_allowance.h"
 
 namespace asterism {
 
 static void set_decommit_delay(bool is_long) {
   // By default sleeping threads keep more free memory. Not at once: memory that is free between two batches of requests
-  // would come back page by page, thousands of times a second. Only a node that has no cache left to shrink pays that.
+  // would come back page by page, thousands of times a second.
   constexpr long usual_ms = 5, long_ms = 100;
-  const long delay_ms = is_long && memory_allowance == whole_memory_allowance ? long_ms : usual_ms;
-  mi_option_set(mi_option_decommit_delay, memory_allowance == least_memory_allowance ? 0 : delay_ms);
+  mi_option_set(mi_option_decommit_delay, is_long ? long_ms : usual_ms);
 }
 
 void tune_allocator() {
