@@ -68,6 +68,7 @@ void Node::Parts::make_parts() {
   ports.executor.meter().on_hold([this](const LoopMeter::Timed& hold) { note_hold(hold); });
   handle_departures();
   handle_clearance();
+  large_turns.emplace(*member);
   make_services();
   losses = std::make_unique<Losses>(member->cluster, *shard_service);
   member->metadata.state().add_section(Losses::section_name, *losses);
@@ -335,8 +336,11 @@ Task<Status> Node::start_all() {
   parts.tasks.spawn(parts.serve_clients());
   if (parts.ports.programs != nullptr)
     parts.backups->scheduler().start(*parts.ports.programs, parts.config.data_folder);
-  // Nobody watches a simulated node.
-  if (parts.tuning.environment != nullptr) parts.tasks.spawn(parts.sample_traffic());
+  // Nobody watches a simulated node, or measures its memory.
+  if (const NodeEnvironment* environment = parts.tuning.environment) {
+    parts.tasks.spawn(parts.sample_traffic());
+    parts.tasks.spawn(parts.large_turns->pace(parts.large_requests, *environment, parts.tuning.memory_bytes));
+  }
   for (const ServiceDescriptor& service : all_services()) {
     const ChargedTo charged = parts.charge(service);
     if (!service.required && !parts.config.is_off(service)) parts.services.find(service.name)->second->start();

@@ -20,6 +20,7 @@
 #include "node/backups.h"
 #include "node/folder_size.h"
 #include "node/http_face.h"
+#include "node/large_turns.h"
 #include "node/metered_ports.h"
 #include "node/node.h"
 #include "node/traffic_window.h"
@@ -85,6 +86,7 @@ struct Node::Parts {
   std::unique_ptr<Authenticator> authenticator;
   std::unique_ptr<HttpGuard> http_guard;
   LargeRequests large_requests{ports.executor, tuning.memory_bytes / 32};
+  std::optional<LargeTurns> large_turns;
   Neighbours neighbours;
   std::map<std::string_view, TrafficWindow> traffic_windows;  // by service
   std::map<std::string, std::unique_ptr<Service>, std::less<>> services;

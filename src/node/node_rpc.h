@@ -24,5 +24,7 @@ inline constexpr RpcMethod node_history = 910;
 inline constexpr RpcMethod node_audit = 911;
 /// Answers the node's part of a clearance (clearance.h) as JSON text.
 inline constexpr RpcMethod node_obstacles = 912;
+/// "begin" is answered when the caller has the turn for a large request; "end" gives it back (large_turns.h).
+inline constexpr RpcMethod node_large_turn = 913;
 
 }  // namespace asterism::rpc_method

@@ -47,6 +47,20 @@ def test_a_stalled_upload_delays_large_requests_and_no_small_one(tmp_path):
             assert large.result()
 
 
+@pytest.mark.parametrize("memory_mib, shares", [(128, True), (1024, False)])
+def test_nodes_share_a_turn_only_while_little_memory_is_free(tmp_path, memory_mib, shares):
+    with Cluster(tmp_path / "data", memory=memory_mib) as cluster, concurrent.futures.ThreadPoolExecutor(1) as threads:
+        assert keys.connect(cluster).set("small", "")
+        with socket.create_connection((cluster.nodes[2]["address"], cluster.nodes[2]["kafka"])) as stalled:
+            stalled.sendall(struct.pack(">i", 60 * MIB) + bytes(40 * MIB))
+            large = threads.submit(keys.connect(cluster, 1).set, "large", bytes(40 * MIB))
+            wait_until(lambda: large.done() or waiting(cluster.nodes[1]) == 1, 30, "the large request to wait or end")
+            assert bool(concurrent.futures.wait([large], timeout=2).not_done and waiting(cluster.nodes[1])) == shares
+            # The turn passes on although its holder never ends it.
+            cluster.kill(2)
+            assert large.result()
+
+
 def allocated_mib(node):
     """Resident, without the pages of the program's files."""
     return int(re.search(r"RssAnon:\s+(\d+)", pathlib.Path(f"/proc/{node['pid']}/status").read_text())[1]) / 1024

@@ -5,16 +5,25 @@
 namespace asterism {
 
 Task<void> LargeRequests::Claim::wait() {
-  while (is_waiting_) co_await requests_->admitted_.wait();
+  while (is_waiting_) co_await requests_->changed_.wait();
+}
+
+Task<void> LargeRequests::await_demand() {
+  may_begin_turn_ = false;
+  while (line_.empty()) co_await changed_.wait();
+}
+
+Task<void> LargeRequests::give_turn() {
+  may_begin_turn_ = true;
+  admit_waiting();
+  may_begin_turn_ = false;
+  while (has_turn_ != nullptr) co_await changed_.wait();
 }
 
 bool LargeRequests::change(Claim& claim, uint64_t bytes) {
   claim.wanted_ = bytes > small_bytes_max ? bytes : 0;
   if (!claim.is_large()) {
-    if (std::exchange(claim.is_waiting_, false)) {
-      line_.remove(&claim);
-      admitted_.wake_all();
-    }
+    if (std::exchange(claim.is_waiting_, false)) line_.remove(&claim);
     if (has_turn_ == &claim) has_turn_ = nullptr;
     share(claim, 0);
     admit_waiting();
@@ -23,6 +32,7 @@ bool LargeRequests::change(Claim& claim, uint64_t bytes) {
   } else if (!claim.is_waiting_ && !try_admit(claim)) {
     claim.is_waiting_ = true;
     line_.push_back(&claim);
+    changed_.wake_all();
   }
   return !claim.is_waiting_;
 }
@@ -39,7 +49,7 @@ bool LargeRequests::try_admit(Claim& claim) {
     share(claim, claim.wanted_);
     return true;
   }
-  if (has_turn_ != nullptr) return false;
+  if (has_turn_ != nullptr || !may_begin_turn_) return false;
   share(claim, 0);
   has_turn_ = &claim;
   turn_began_ = executor_.now();
@@ -48,11 +58,11 @@ bool LargeRequests::try_admit(Claim& claim) {
 }
 
 void LargeRequests::admit_waiting() {
-  const size_t admitted = line_.remove_if([this](Claim* claim) {
+  line_.remove_if([this](Claim* claim) {
     claim->is_waiting_ = !try_admit(*claim);
     return !claim->is_waiting_;
   });
-  if (admitted > 0) admitted_.wake_all();
+  changed_.wake_all();
 }
 
 void LargeRequests::share(Claim& claim, uint64_t bytes) {

@@ -52,6 +52,10 @@ class LargeRequests {
   };
 
   size_t waiting() const { return line_.size(); }
+  /// Completes when a request waits. From the first call on, a turn begins only in give_turn().
+  Task<void> await_demand();
+  /// Completes when the turn of the request that has waited longest has ended or lapsed.
+  Task<void> give_turn();
 
  private:
   bool change(Claim& claim, uint64_t bytes);
@@ -64,10 +68,11 @@ class LargeRequests {
   Executor& executor_;
   const uint64_t shared_bytes_max_;
   uint64_t shared_bytes_ = 0;
-  Claim* has_turn_ = nullptr;  // never null while others wait
+  Claim* has_turn_ = nullptr;
+  bool may_begin_turn_ = true;
   Instant turn_began_;
   std::list<Claim*> line_;
-  WaitQueue admitted_;
+  WaitQueue changed_;
   Timer lapse_;
 };
 

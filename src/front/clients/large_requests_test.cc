@@ -44,6 +44,38 @@ TEST_F(LargeRequestsTest, ShareTheirBytesAndThenTakeTurnsInOrder) {
   EXPECT_EQ(requests.waiting(), 1);
 }
 
+TEST_F(LargeRequestsTest, APacerGivesOneTurnAtATime) {
+  Event permitted;
+  int demands = 0, ended_turns = 0;
+  const auto pace = [&]() -> Task<void> {
+    for (;; ++ended_turns) {
+      co_await requests.await_demand();
+      if (++demands == 1) co_await permitted.wait();
+      co_await requests.give_turn();
+    }
+  };
+  TaskGroup tasks(executor);
+  tasks.spawn(pace());
+  pass(1s);
+  EXPECT_TRUE(third.set(8 * mib));
+  EXPECT_FALSE(first.set(20 * mib));
+  EXPECT_FALSE(second.set(20 * mib));
+  pass(1min);
+  EXPECT_EQ(demands, 1);
+  EXPECT_EQ(requests.waiting(), 2);
+  permitted.set();
+  pass(0s);
+  EXPECT_TRUE(first.set(20 * mib));
+  EXPECT_TRUE(first.set(0));
+  EXPECT_FALSE(second.set(20 * mib));
+  pass(0s);
+  EXPECT_EQ(ended_turns, 1);
+  EXPECT_TRUE(second.set(20 * mib));
+  pass(LargeRequests::turn_time(20 * mib));
+  EXPECT_EQ(ended_turns, 2);
+  EXPECT_EQ(demands, 2);
+}
+
 TEST_F(LargeRequestsTest, SmallRequestsAndThoseThatFitPassTheLine) {
   EXPECT_TRUE(first.set(100 * mib));
   EXPECT_FALSE(second.set(100 * mib));
