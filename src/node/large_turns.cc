@@ -25,16 +25,16 @@ NodeId LargeTurns::arbiter() const {
 
 Task<void> LargeTurns::pace(LargeRequests& requests, const NodeEnvironment& environment, uint64_t budget_bytes) {
   constexpr uint64_t ample_free_bytes = 128 << 20;
-  for (;;) {
+  const Executor& executor = member_.ports.executor;
+  while (true) {
     co_await requests.await_demand();
     const NodeId asked = arbiter();
     const bool is_ample = environment.resident_bytes().value_or(0) + ample_free_bytes <= budget_bytes;
     const bool asks = !is_ample && member_.liveness.up(asked);
     // Without an answer the turn begins all the same.
-    const Instant deadline = member_.ports.executor.now() + 30s;
-    if (asks) (void)co_await member_.rpc.call(asked, rpc_method::node_large_turn, "begin", deadline);
+    if (asks) (void)co_await member_.rpc.call(asked, rpc_method::node_large_turn, "begin", executor.now() + 30s);
     co_await requests.give_turn();
-    if (asks) member_.rpc.send(asked, rpc_method::node_large_turn, "end", RpcPriority::request);
+    if (asks) (void)co_await member_.rpc.call(asked, rpc_method::node_large_turn, "end", executor.now() + 5s);
   }
 }
 

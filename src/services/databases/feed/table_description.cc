@@ -4,43 +4,19 @@
 
 #include "engine/base/contains.h"
 #include "engine/base/hash.h"
+#include "front/http/json_members.h"
 #include "services/databases/sql_files.h"
 
 namespace asterism::databases {
 
 namespace {
 
-/// The user's own functions and operators may have made the answer, so any member may be absent or of another kind.
-const boost::json::value& described(const boost::json::value& object, std::string_view name) {
-  static const boost::json::value absent;
-  const boost::json::value* found = object.is_object() ? object.get_object().if_contains(name) : nullptr;
-  return found != nullptr ? *found : absent;
-}
-
-std::string described_text(const boost::json::value& object, std::string_view name, std::string_view otherwise = "") {
-  const boost::json::value& value = described(object, name);
-  return std::string(value.is_string() ? std::string_view(value.get_string()) : otherwise);
-}
-
-std::span<const boost::json::value> described_list(const boost::json::value& object, std::string_view name) {
-  const boost::json::array* list = described(object, name).if_array();
-  if (list == nullptr) return {};
-  return {list->data(), list->size()};
-}
-
-std::vector<std::string> described_texts(const boost::json::value& object, std::string_view name) {
-  std::vector<std::string> texts;
-  for (const boost::json::value& each : described_list(object, name))
-    if (each.is_string()) texts.emplace_back(each.get_string());
-  return texts;
-}
-
 std::string_view element_type_of(const FeedShape::Column& column) {
   return std::string_view(column.type).substr(column.type.starts_with('_') ? 1 : 0);
 }
 
 /// A type that is not named here is taken to differ from its text in every way.
-FeedShape::Column shape_of_column(const boost::json::value& facts) {
+FeedShape::Column shape_of_column(const boost::json::object& facts) {
   static constexpr std::string_view strings[] = {"text", "varchar", "bpchar", "name"};
   static constexpr std::string_view locales_of_bytes[] = {"C", "POSIX", "C.UTF-8", "C.utf8"};
   static constexpr std::string_view sorted_as_text[] = {"bool", "uuid", "time", "macaddr", "macaddr8", "bit", "varbit"};
@@ -75,35 +51,36 @@ FeedShape::Column shape_of_column(const boost::json::value& facts) {
                                                        "datemultirange",
                                                        "tsmultirange",
                                                        "tstzmultirange"};
-  FeedShape::Column column{.name = described_text(facts, "name"), .type = described_text(facts, "type")};
-  if (const int64_t* modifier = described(facts, "modifier").if_int64())
-    column.modifier = static_cast<int32_t>(*modifier);
+  FeedShape::Column column{.name = exact_text_member(facts, "name"), .type = exact_text_member(facts, "type")};
+  if (facts.contains("modifier")) column.modifier = static_cast<int32_t>(integer_member(facts, "modifier"));
   const std::string_view type = element_type_of(column);
   if (contains(strings, type)) {
-    column.keeps_equality = described(facts, "is_inexact") != true;
-    column.keeps_order = contains(locales_of_bytes, described_text(facts, "locale"));
+    column.keeps_equality = !flag_member(facts, "is_inexact");
+    column.keeps_order = contains(locales_of_bytes, exact_text_member(facts, "locale"));
     if (column.type != "_bpchar") return column;
     // The elements of an array keep their padding, which PostgreSQL does not compare.
     column.is_string = column.keeps_order = false;
     column.keeps_equality &= column.modifier >= 0;
     return column;
   }
-  const bool is_enum = described(facts, "is_enum") == true;
+  const bool is_enum = flag_member(facts, "is_enum");
   column.is_string = is_enum || type == "citext";
   column.keeps_order = contains(sorted_as_text, type);
   column.keeps_equality = is_enum || column.keeps_order || contains(with_one_text, type);
   return column;
 }
 
-TableDescription::Comparison comparison_of_column(const boost::json::value& facts) {
-  // By the numbers of a B-tree's strategies.
-  const boost::json::value& operators = described(facts, "operators");
-  return {.name = described_text(facts, "quoted"),
-          .type = described_text(facts, "base"),
-          .is_domain = described(facts, "is_domain") == true,
-          .has_binary_input = described(facts, "is_text_only") != true,
-          .equal = described_text(operators, "3", "="),
-          .greater = described_text(operators, "5", ">")};
+TableDescription::Comparison comparison_of_column(const boost::json::object& facts) {
+  const auto operator_of = [&](std::string_view btree_strategy, const char* usual) {
+    const std::string own = exact_text_member(object_member(facts, "operators"), btree_strategy);
+    return own.empty() ? usual : own;
+  };
+  return {.name = exact_text_member(facts, "quoted"),
+          .type = exact_text_member(facts, "base"),
+          .is_domain = flag_member(facts, "is_domain"),
+          .has_binary_input = !flag_member(facts, "is_text_only"),
+          .equal = operator_of("3", "="),
+          .greater = operator_of("5", ">")};
 }
 
 }  // namespace
@@ -123,18 +100,17 @@ Task<Result<TableDescription>> describe_table(SessionPool& sessions, FeedName na
   }));
   if (row.empty()) co_return fail(ErrorCode::not_found, "the database {} has no table {}", name.place, name.name);
   const auto malformed = [&] { return fail(ErrorCode::internal, "the description of {} is malformed", name.name); };
-  boost::json::error_code error;
-  const boost::json::value answer = boost::json::parse(row[0], error);
-  if (!answer.is_object()) co_return malformed();
-  TableDescription found{.table = described_text(answer, "table"),
-                         .schema = described_text(answer, "schema"),
-                         .parts = described_texts(answer, "parts"),
-                         .key = {},
-                         .shape = {.key = described_texts(answer, "key"),
-                                   .is_ordered = false,
-                                   .tables = described_texts(answer, "tables")},
-                         .version = described_text(answer, "version")};
-  for (const boost::json::value& facts : described_list(answer, "columns")) {
+  // The user's own functions and operators may have made the answer, so any member may be absent or of another kind.
+  const boost::json::object answer = parse_json_object(row[0]).value_or(boost::json::object());
+  if (answer.empty()) co_return malformed();
+  TableDescription found{
+      .table = exact_text_member(answer, "table"),
+      .schema = exact_text_member(answer, "schema"),
+      .parts = strings_member(answer, "parts"),
+      .key = {},
+      .shape = {.key = strings_member(answer, "key"), .is_ordered = false, .tables = strings_member(answer, "tables")},
+      .version = exact_text_member(answer, "version")};
+  for (const boost::json::object& facts : objects_in(answer, "columns")) {
     const FeedShape::Column& column = found.shape.columns.emplace_back(shape_of_column(facts));
     found.comparisons[column.name] = comparison_of_column(facts);
   }
@@ -148,7 +124,7 @@ Task<Result<TableDescription>> describe_table(SessionPool& sessions, FeedName na
   }
   ByteWriter(found.key_tag).u32_be(crc32c(boost::json::serialize(key_types)));
   const auto obstacle_in = [&](std::string_view member) {
-    const std::string obstacle = described_text(answer, member);
+    const std::string obstacle = exact_text_member(answer, member);
     return obstacle.empty() ? "" : fmt::format("a view cannot follow {}, which {}", found.table, obstacle);
   };
   found.obstacle_to_changes = obstacle_in("obstacle");
