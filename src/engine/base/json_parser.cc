@@ -104,4 +104,15 @@ const json::value* JsonParser::parse(BytesView text) {
   return &impl.value.emplace(parser.handler().stack.release());
 }
 
+size_t count_written_keys(BytesView text) {
+  size_t keys = 0;
+  bool is_quoted = false;
+  for (size_t i = 0; i < text.size(); ++i) {
+    if (text[i] == ':' && !is_quoted) ++keys;
+    if (text[i] == '"') is_quoted = !is_quoted;
+    if (text[i] == '\\') ++i;
+  }
+  return keys;
+}
+
 }  // namespace asterism

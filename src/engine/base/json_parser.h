@@ -30,4 +30,7 @@ class JsonParser {
   std::unique_ptr<Impl> impl_;
 };
 
+/// Counts the keys in valid JSON. A parsed value has fewer if an object repeats one.
+size_t count_written_keys(BytesView text);
+
 }  // namespace asterism

@@ -209,18 +209,6 @@ class JsonEncoder {
   bool wrote_reserved_form_ = false;
 };
 
-/// Of valid JSON, in which each key has a colon outside strings.
-size_t count_written_keys(BytesView text) {
-  size_t keys = 0;
-  bool is_quoted = false;
-  for (size_t i = 0; i < text.size(); ++i) {
-    if (text[i] == ':' && !is_quoted) ++keys;
-    if (text[i] == '"') is_quoted = !is_quoted;
-    if (text[i] == '\\') ++i;
-  }
-  return keys;
-}
-
 /// An integer beyond 64 bits becomes a float. That is how the encoder's own large floats come back.
 Status check_is_not_rounded(BytesView digits) {
   if (digits.find_first_of(".eE") != BytesView::npos) return {};

@@ -5,6 +5,7 @@
 #include <ranges>
 
 #include "engine/base/ascii.h"
+#include "engine/base/json_parser.h"
 #include "services/files/policy/pattern.h"
 
 namespace asterism::policy {
@@ -33,24 +34,12 @@ size_t count_members(const json::value& value) {
   return count;
 }
 
-/// The parser of JSON keeps only the last of several members with one name, so it then has fewer than the text.
-bool repeats_a_member(BytesView document, const json::value& parsed) {
-  size_t colons = 0;
-  bool is_in_string = false;
-  for (size_t i = 0; i < document.size(); ++i) {
-    if (document[i] == '"') is_in_string = !is_in_string;
-    if (document[i] == ':' && !is_in_string) ++colons;
-    if (document[i] == '\\') ++i;
-  }
-  return colons != count_members(parsed);
-}
-
 Status check_document(BytesView document, const json::value& parsed) {
   constexpr std::string_view known[] = {"Version", "Id", "ID", "Statement"};  // MinIO returns "Id" as "ID"
   for (const auto& member : parsed.get_object())
     if (const std::string_view name = member.key(); std::ranges::count(known, name) == 0)
       return fail(ErrorCode::invalid_argument, "Unknown field {}", name);
-  if (repeats_a_member(document, parsed))
+  if (count_written_keys(document) != count_members(parsed))
     return fail(ErrorCode::invalid_argument, "An object in the policy has two members of the same name");
   const json::value* version = parsed.get_object().if_contains("Version");
   if (version != nullptr && *version == json::string_view(version_with_variables)) return {};
