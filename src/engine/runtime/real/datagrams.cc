@@ -11,15 +11,6 @@ namespace {
 using boost::asio::ip::udp;
 using boost::system::error_code;
 
-Address udp_address_of(const udp::endpoint& endpoint) { return {endpoint.address().to_string(), endpoint.port()}; }
-
-Result<udp::endpoint> udp_endpoint_of(const Address& address) {
-  error_code error;
-  const auto ip = boost::asio::ip::make_address(address.host, error);
-  if (error) return fail(ErrorCode::invalid_argument, "'{}' is not a literal IP address", address.host);
-  return udp::endpoint(ip, address.port);
-}
-
 class UdpSocket final : public DatagramSocket {
  public:
   UdpSocket(udp::socket socket, Address local) : socket_(std::move(socket)), local_(std::move(local)) {}
@@ -28,7 +19,7 @@ class UdpSocket final : public DatagramSocket {
   Status send(const Address& to, BytesView bytes) override {
     if (bytes.size() > datagram_bytes_max)
       return fail(ErrorCode::too_large, "a datagram holds at most {} bytes", datagram_bytes_max);
-    TRY(const udp::endpoint endpoint, udp_endpoint_of(to));
+    TRY(const udp::endpoint endpoint, endpoint_of<udp>(to));
     error_code error;
     socket_.send_to(boost::asio::buffer(bytes), endpoint, 0, error);
     if (!error || error == boost::asio::error::would_block || error == boost::asio::error::no_buffer_space) return {};
@@ -42,7 +33,7 @@ class UdpSocket final : public DatagramSocket {
       auto callback = std::exchange(receipt->done, nullptr);
       if (!callback) return;
       if (error) return callback(fail(ErrorCode::io, "receive: {}", error.message()));
-      callback(Datagram{udp_address_of(receipt->from), Bytes(receipt->buffer, size)});
+      callback(Datagram{address_of(receipt->from), Bytes(receipt->buffer, size)});
     };
     socket_.async_receive_from(boost::asio::buffer(receipt_->buffer), receipt_->from, std::move(received));
   }
@@ -52,7 +43,7 @@ class UdpSocket final : public DatagramSocket {
     error_code error;
     const size_t size = socket_.receive_from(boost::asio::buffer(receipt_->buffer), receipt_->from, 0, error);
     if (error) return std::nullopt;
-    return Datagram{udp_address_of(receipt_->from), Bytes(receipt_->buffer, size)};
+    return Datagram{address_of(receipt_->from), Bytes(receipt_->buffer, size)};
   }
 
   Address local_address() const override { return local_; }
@@ -75,7 +66,7 @@ class RealDatagrams final : public Datagrams {
   explicit RealDatagrams(RealCore::Impl& core) : core_(core) {}
 
   Result<std::unique_ptr<DatagramSocket>> bind(const Address& address) override {
-    TRY(udp::endpoint endpoint, udp_endpoint_of(address));
+    TRY(udp::endpoint endpoint, endpoint_of<udp>(address));
     udp::socket socket(core_.io);
     error_code error;
     (void)socket.open(endpoint.protocol(), error);
@@ -84,7 +75,7 @@ class RealDatagrams final : public Datagrams {
     if (!error) (void)socket.bind(endpoint, error);
     if (!error) endpoint = socket.local_endpoint(error);
     if (error) return fail(error_from_errno(error.value(), "bind UDP to " + address.to_string()));
-    return std::make_unique<UdpSocket>(std::move(socket), udp_address_of(endpoint));
+    return std::make_unique<UdpSocket>(std::move(socket), address_of(endpoint));
   }
 
  private:

@@ -3,6 +3,7 @@
 
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/io_context.hpp>
+#include <boost/asio/ip/address.hpp>
 #include <boost/asio/post.hpp>
 #include <boost/asio/signal_set.hpp>
 #include <boost/asio/steady_timer.hpp>
@@ -15,6 +16,16 @@
 #include "engine/runtime/real/thread_pool.h"
 
 namespace asterism {
+
+Address address_of(const auto& endpoint) { return {endpoint.address().to_string(), endpoint.port()}; }
+
+template <class Protocol>
+Result<typename Protocol::endpoint> endpoint_of(const Address& address) {
+  boost::system::error_code error;
+  const auto ip = boost::asio::ip::make_address(address.host, error);
+  if (error) return fail(ErrorCode::invalid_argument, "'{}' is not a literal IP address", address.host);
+  return typename Protocol::endpoint(ip, address.port);
+}
 
 std::unique_ptr<Network> make_real_network(RealCore::Impl& core);
 /// `deal`, unless empty, sees each accepted socket first, and says whether it has passed it on. Errors: those of

@@ -8,18 +8,9 @@ namespace {
 using boost::asio::ip::tcp;
 using boost::system::error_code;
 
-Address address_of(const tcp::endpoint& endpoint) { return {endpoint.address().to_string(), endpoint.port()}; }
-
 std::unexpected<Error> socket_failure(const error_code& error, const std::string& what) {
   if (error == boost::asio::error::operation_aborted) return fail(ErrorCode::closed, "{}: closed", what);
   return std::unexpected(error_from_errno(error.value(), what));
-}
-
-Result<tcp::endpoint> endpoint_of(const Address& address) {
-  error_code error;
-  auto ip = boost::asio::ip::make_address(address.host, error);
-  if (error) return fail(ErrorCode::invalid_argument, "'{}' is not a literal IP address", address.host);
-  return tcp::endpoint(ip, address.port);
 }
 
 /// Takes the descriptor away from Boost.Asio.
@@ -86,7 +77,7 @@ class RealNetwork final : public Network {
 
   void connect(const Address& address, Callback<std::unique_ptr<Stream>> done) override {
     const std::string what = fmt::format("connect to {}", address.to_string());
-    auto endpoint = endpoint_of(address);
+    auto endpoint = endpoint_of<tcp>(address);
     auto callback = std::make_shared<Callback<std::unique_ptr<Stream>>>(std::move(done));
     if (!endpoint) {
       boost::asio::post(core_.io, [callback, error = endpoint.error(), alive = alive_] {
@@ -117,7 +108,7 @@ class RealNetwork final : public Network {
 
 Result<std::unique_ptr<Listener>> make_real_listener(RealCore::Impl& core, const Address& address,
                                                      std::function<bool(int socket)> deal) {
-  TRY(tcp::endpoint endpoint, endpoint_of(address));
+  TRY(tcp::endpoint endpoint, endpoint_of<tcp>(address));
   auto state = std::make_shared<ListenerState>(core);
   state->deal = std::move(deal);
   tcp::acceptor& acceptor = state->acceptor;
