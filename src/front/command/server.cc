@@ -293,6 +293,15 @@ NodeConfig member_config(NodeConfig base, const boost::json::object& member) {
 
 const std::optional<Login>& server_login() { return chosen_server().login; }
 
+Result<Login> choose_login(const NodeConfig& node, std::string_view data, std::string user, const std::string& file) {
+  if (server_login() || !node.authentication) return server_login().value_or(Login());
+  if (user.empty())
+    return fail(ErrorCode::unauthorized, "the cluster in {} wants a login: give --user NAME, and --password-file FILE",
+                data);
+  TRY(std::string password, ask_password(file, "password of " + printable(user), false));
+  return Login{.user = std::move(user), .password = std::move(password)};
+}
+
 std::pair<std::string, std::string> login_header(const Login& login) {
   return {"Authorization", "Basic " + to_base64(login.user + ":" + login.password)};
 }

@@ -52,6 +52,8 @@ struct Login {
 };
 /// Empty without a chosen server, and if its cluster has no logins.
 const std::optional<Login>& server_login();
+/// For protocols that do not take the secret of the folder `data`. The user is empty if the cluster has no logins.
+Result<Login> choose_login(const NodeConfig& node, std::string_view data, std::string user, const std::string& file);
 /// The header Authorization in the Basic scheme.
 std::pair<std::string, std::string> login_header(const Login& login);
 bool server_has_tls();

@@ -173,16 +173,6 @@ Result<std::vector<NodeConfig>> nodes_with_port(RealCore& core, const std::strin
   return std::move(service.nodes);
 }
 
-Result<Login> cluster_login(const ClusterAccess& access, const NodeConfig& node) {
-  if (server_login()) return *server_login();
-  if (!node.authentication) return Login();
-  if (access.user.empty())
-    return fail(ErrorCode::unauthorized, "the cluster in {} wants a login: give --user NAME, and --password-file FILE",
-                access.data);
-  TRY(std::string password, ask_password(access.password_file, "password of " + printable(access.user), false));
-  return Login{.user = access.user, .password = std::move(password)};
-}
-
 }  // namespace
 
 Connection Connection::to(std::string other_database) const {
@@ -222,7 +212,7 @@ std::string password_in_file(std::string_view text, const LoginPlace& place) {
 
 Result<ClusterPort> open_cluster_port(RealCore& core, const ClusterAccess& access) {
   TRY(const std::vector<NodeConfig> nodes, nodes_with_port(core, access.data));
-  TRY(const Login login, cluster_login(access, nodes.front()));
+  TRY(const Login login, choose_login(nodes.front(), access.data, access.user, access.password_file));
   std::vector<std::string> hosts;
   std::vector<uint16_t> ports;
   for (const NodeConfig& node : nodes) {

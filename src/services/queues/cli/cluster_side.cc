@@ -162,23 +162,13 @@ class ClusterSide final : public BrokerSide {
   const BrokerKind other_;
 };
 
-/// AMQP does not take the folder's secret.
-Result<Login> amqp_login(const MoveOptions& options, const NodeConfig& node) {
-  if (server_login()) return *server_login();
-  if (!node.authentication) return Login{.user = "guest", .password = "guest"};
-  if (options.user.empty())
-    return fail(ErrorCode::unauthorized, "the cluster in {} wants a login: give --user NAME, and --password-file FILE",
-                options.data);
-  TRY(std::string password, ask_password(options.password_file, "password of " + printable(options.user), false));
-  return Login{.user = options.user, .password = std::move(password)};
-}
-
 }  // namespace
 
 Result<std::unique_ptr<BrokerSide>> cluster_side(RealCore& core, const MoveOptions& options, BrokerKind other) {
   TRY(OpenedService service,
       open_service(core, options.data, "amqp", "serve no queues: see --services and --amqp-port of asterism up"));
-  TRY(const Login login, amqp_login(options, service.nodes.front()));
+  TRY(Login login, choose_login(service.nodes.front(), options.data, options.user, options.password_file));
+  if (login.user.empty()) login = {.user = "guest", .password = "guest"};
   TRY(RouteClient routes, open_queues(core, options.data));
   std::unique_ptr<Network> network = service.tls ? std::move(service.tls) : make_named_network(core);
   auto side = std::make_unique<ClusterSide>(std::move(routes), std::move(service.nodes), std::move(network),
