@@ -11,12 +11,6 @@ namespace {
 
 constexpr uint64_t block_bytes = 64 << 10;
 
-std::optional<LogLevel> level_named(std::string_view name) {
-  for (const LogLevel level : {LogLevel::debug, LogLevel::info, LogLevel::warning, LogLevel::error})
-    if (name == to_string(level)) return level;
-  return std::nullopt;
-}
-
 /// Text for a line of JSON: without ASCII's control characters, and without bytes that are no UTF-8.
 std::string shown(std::string_view text) {
   std::string out(text);
@@ -47,6 +41,12 @@ std::optional<TailedFile> open_end(const std::string& path, uint64_t& last_bytes
 }
 
 }  // namespace
+
+std::optional<LogLevel> level_named(std::string_view name) {
+  for (const LogLevel level : {LogLevel::debug, LogLevel::info, LogLevel::warning, LogLevel::error})
+    if (name == to_string(level)) return level;
+  return std::nullopt;
+}
 
 std::optional<LogEntry> parse_log_line(std::string_view line) {
   LogEntry entry;

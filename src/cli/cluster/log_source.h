@@ -9,6 +9,8 @@
 
 namespace asterism {
 
+std::optional<LogLevel> level_named(std::string_view name);
+
 struct LogEntry {
   int64_t at_us = 0;
   std::string time;  // as it was written

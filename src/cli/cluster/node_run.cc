@@ -5,6 +5,7 @@
 #include "cli/cluster/bundled_programs.h"
 #include "cli/cluster/further_processes.h"
 #include "cli/cluster/launch.h"
+#include "cli/cluster/log_source.h"
 #include "cli/cluster/own_authority.h"
 #include "cli/cluster/replacement.h"
 #include "cli/cluster/serve.h"
@@ -22,12 +23,6 @@ namespace asterism {
 namespace {
 
 constexpr Duration clean_stop_limit = 1s, further_stop_limit = 1200ms;
-
-LogLevel level_of(const std::string& name) {
-  for (LogLevel level : {LogLevel::debug, LogLevel::info, LogLevel::warning, LogLevel::error})
-    if (name == to_string(level)) return level;
-  return LogLevel::info;
-}
 
 /// A file beside data/ with the id of the node that has served from there.
 std::string served_path(const NodeConfig& config) { return config.data_folder + "/node.served"; }
@@ -140,7 +135,7 @@ struct NodeProcess {
     return {};
   }
   Audit audit() const { return Audit(Log(*audit_sink, config.name), Log(*trail_sink, config.name)); }
-  Log log() const { return Log(*sink, config.name, level_of(config.log_level)); }
+  Log log() const { return Log(*sink, config.name, level_named(config.log_level).value_or(LogLevel::info)); }
 };
 
 void report(NodeProcess& process, const NodeRunOptions& options, const Status& status) {
