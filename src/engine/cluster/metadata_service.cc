@@ -168,6 +168,14 @@ Task<Result<Bytes>> MetadataService::propose(std::string section, Bytes command,
   co_return co_await propose_record(MetadataState::encode_record(section, command), deadline);
 }
 
+Task<Status> MetadataService::propose_idempotent(std::string section, Bytes command, Instant deadline) {
+  for (;; co_await sleep_for(10ms)) {
+    const Result<Bytes> outcome = co_await propose(section, command, deadline);
+    if (outcome) co_return Status{};
+    if (outcome.error().code != ErrorCode::closed || executor_.now() >= deadline) co_return fail(outcome.error());
+  }
+}
+
 Task<Result<Bytes>> MetadataService::propose_record(Bytes record, Instant deadline) {
   auto outcome = co_await commit(std::move(record), deadline);
   if (outcome) co_await propagate(applied_index());

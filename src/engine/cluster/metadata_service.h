@@ -45,6 +45,8 @@ class MetadataService final : public group::StateMachine {
   static constexpr size_t max_record_bytes = 4 << 20, max_state_bytes = 60 << 20, always_taken_bytes = 1 << 10;
   /// The same for a record of MetadataState::encode_record or encode_records.
   Task<Result<Bytes>> propose_record(Bytes record, Instant deadline);
+  /// As propose, for a command that does no harm twice: it is proposed again if the leader changes meanwhile.
+  Task<Status> propose_idempotent(std::string section, Bytes command, Instant deadline);
   /// As propose, but returns once this node has applied it: for changes that other nodes need not see at once.
   Task<Result<Bytes>> tell(std::string section, Bytes command, Instant deadline);
   /// Completes when this node has applied every command that was agreed on before the call. Errors: unavailable,

@@ -1,7 +1,6 @@
 #include "front/groups/group_directory.h"
 
 #include "engine/runtime/timeout.h"
-#include "front/groups/propose_idempotent.h"
 #include "front/groups/replay.h"
 
 namespace asterism::group_set {
@@ -44,7 +43,7 @@ Task<Status> DirectorySection::publish(uint32_t count, Instant deadline) {
   Create command;
   *command.mutable_layout() = own_layout_;
   command.set_count(count);
-  co_return co_await propose_idempotent(member_, options_.name, command.SerializeAsString(), deadline);
+  co_return co_await member_.metadata.propose_idempotent(options_.name, command.SerializeAsString(), deadline);
 }
 
 Task<Status> DirectorySection::await_split(uint32_t number, uint32_t depth, Instant deadline) {
@@ -71,7 +70,7 @@ Task<Status> DirectorySection::create(uint32_t number, Instant deadline) {
   *command.mutable_layout() = own_layout_;
   command.set_number(number);
   for (const NodeId node : member_.down_for_placement()) command.add_down(node.value);
-  co_return co_await propose_idempotent(member_, options_.name, command.SerializeAsString(), deadline);
+  co_return co_await member_.metadata.propose_idempotent(options_.name, command.SerializeAsString(), deadline);
 }
 
 Result<Bytes> DirectorySection::apply(uint64_t index, BytesView command) {

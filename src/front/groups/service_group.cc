@@ -3,7 +3,6 @@
 #include "engine/group/frozen_map.h"
 #include "engine/runtime/io.h"
 #include "engine/runtime/timeout.h"
-#include "front/groups/propose_idempotent.h"
 #include "front/groups/replay.h"
 
 namespace asterism {
@@ -49,7 +48,7 @@ Task<Status> ServiceGroup::create(Instant deadline) {
   if (id_) co_return Status{};
   Bytes command = options_.create_command;
   for (const NodeId node : member_.down_for_placement()) ByteWriter(command).varint(node.value);
-  co_return co_await propose_idempotent(member_, options_.section, command, deadline);
+  co_return co_await member_.metadata.propose_idempotent(options_.section, command, deadline);
 }
 
 Task<Result<Bytes>> ServiceGroup::propose(Bytes command, Instant deadline, std::optional<group::CommandId> id) {
