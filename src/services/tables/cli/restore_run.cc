@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <boost/json.hpp>
 #include <charconv>
+#include <ranges>
 
 #include "engine/base/retry.h"
 #include "front/command/output.h"
@@ -217,11 +218,9 @@ Result<Keyspace> RestoreRun::keyspace_to_make(const std::string& name) const {
     wanted += (wanted.empty() ? "" : ", ") + datacenter;
   }
   if (any) return made;
-  std::string there;
-  for (const auto& [datacenter, nodes] : target_.datacenters) there += (there.empty() ? "" : ", ") + datacenter;
   return fail(ErrorCode::invalid_argument,
               "keyspace {} had its replicas in {}, and this cluster has {}: say --replicas N for as many in each", name,
-              wanted, there);
+              wanted, fmt::join(std::views::keys(target_.datacenters), ", "));
 }
 
 Task<Status> RestoreRun::create(Bytes command, const std::string& what) {

@@ -1,6 +1,7 @@
 #include "services/tables/cli/table_info.h"
 
 #include <algorithm>
+#include <ranges>
 
 #include "engine/base/contains.h"
 #include "engine/base/csv.h"
@@ -163,12 +164,9 @@ Result<std::vector<TableColumn>> choose_columns(const TableInfo& table, const st
   std::vector<TableColumn> chosen;
   for (const std::string& name : names) {
     const TableColumn* found = find_column(table, name);
-    if (found == nullptr) {
-      std::string known;
-      for (const TableColumn& column : table.columns) known += (known.empty() ? "" : ", ") + column.name;
+    if (found == nullptr)
       return fail(ErrorCode::invalid_argument, "{} has no column {}: it has {}", table.quoted_name(), printable(name),
-                  known);
-    }
+                  fmt::join(std::views::transform(table.columns, &TableColumn::name), ", "));
     if (std::ranges::find(chosen, found->name, &TableColumn::name) != chosen.end())
       return fail(ErrorCode::invalid_argument, "column {} is named twice", printable(name));
     chosen.push_back(*found);

@@ -136,7 +136,8 @@ class Describer {
   void add(const std::string& keyspace, const char* type, const std::string& name, std::string text = {});
   void add_table(const Table& table);
   void add_keyspace(const std::string& name, bool with_tables);
-  Answer<std::string> named_keyspace() const;
+  Answer<std::string> keyspace_or_current(const std::string& named) const;
+  Answer<std::string> named_keyspace() const { return keyspace_or_current(statement_.name.keyspace); }
   Answer<void> one_keyspace();
   Answer<void> one_table();
   Answer<void> one_type();
@@ -206,17 +207,15 @@ void Describer::add_keyspace(const std::string& name, bool with_tables) {
   for (const auto& [table_name, table] : tables_of(name)) add_table(*table);
 }
 
-Answer<std::string> Describer::named_keyspace() const {
-  const std::string& name = statement_.name.keyspace.empty() ? context_.keyspace : statement_.name.keyspace;
+Answer<std::string> Describer::keyspace_or_current(const std::string& named) const {
+  const std::string& name = named.empty() ? context_.keyspace : named;
   if (name.empty()) return invalid("No keyspace specified and no current keyspace");
   if (!has_keyspace(name)) return invalid("'{}' not found in keyspaces", name);
   return name;
 }
 
 Answer<void> Describer::one_keyspace() {
-  const std::string& name = statement_.name.name.empty() ? context_.keyspace : statement_.name.name;
-  if (name.empty()) return invalid("No keyspace specified and no current keyspace");
-  if (!has_keyspace(name)) return invalid("'{}' not found in keyspaces", name);
+  TRY(const std::string name, keyspace_or_current(statement_.name.name));
   add_keyspace(name, !statement_.only);
   return {};
 }

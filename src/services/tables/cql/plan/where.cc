@@ -1,6 +1,7 @@
 #include "services/tables/cql/plan/where.h"
 
 #include <algorithm>
+#include <ranges>
 
 #include "services/tables/cql/plan/where_index.h"
 #include "services/tables/language/parser.h"
@@ -13,10 +14,8 @@ constexpr const char* needs_filtering =
     "Cannot execute this query as it might involve data filtering and thus may have unpredictable performance. If you "
     "want to execute this query despite the performance unpredictability, use ALLOW FILTERING";
 
-std::string names_of(const std::vector<const Column*>& columns) {
-  std::string names;
-  for (const Column* column : columns) names += (names.empty() ? "" : ", ") + column->name;
-  return names;
+std::string names_of(const std::vector<const Column*>& columns, std::string_view separator = ", ") {
+  return fmt::to_string(fmt::join(std::views::transform(columns, &Column::name), separator));
 }
 
 bool is_inequality(Operator op) {
@@ -123,8 +122,7 @@ Answer<Restriction> type_tuple(const Relation& relation, const TablePtr& table, 
   if (relation.op != Operator::equal && relation.op != Operator::in && !is_inequality(relation.op)) {
     return invalid("{} cannot be used for multi-column relations", to_string(relation.op));
   }
-  std::string name;
-  for (const Column* column : condition.columns) name += (name.empty() ? "" : ",") + column->name;
+  const std::string name = names_of(condition.columns, ",");
   const DataType tuple = DataType::tuple(types);
   for (const Term& term : relation.values) {
     Restriction::Alternative alternative;
