@@ -8,8 +8,6 @@
 #include "front/command/ask_nodes.h"
 #include "front/command/node_tls.h"
 #include "front/command/open_cluster.h"
-#include "front/command/passwords.h"
-#include "front/command/printable.h"
 #include "front/command/server_tls.h"
 #include "services/databases/server/scripts.h"
 

@@ -11,7 +11,6 @@
 #include "front/command/command.h"
 #include "front/command/open_cluster.h"
 #include "front/command/output.h"
-#include "front/command/passwords.h"
 #include "front/command/since.h"
 
 namespace asterism {
@@ -25,31 +24,19 @@ void add_access_options(CLI::App& command, LogAccessOptions& options) {
                      "File with the password in its first line; without it the terminal is asked");
 }
 
-static Result<std::string> read_password(const LogAccessOptions& options) {
-  const std::string whose = "password of " + printable(options.user);
-  if (!options.password_file.empty()) return read_password_file(options.password_file, whose);
-  if (!is_terminal(0) || !is_terminal(2))
-    return fail(ErrorCode::invalid_argument, "--user needs --password-file FILE where there is no terminal to ask on");
-  return read_hidden_line(whose + ": ", password_bytes_max);
-}
-
 Result<std::unique_ptr<LogAccess>> LogAccess::open(RealCore& core, const LogAccessOptions& options) {
   TRY(auto service,
       open_service(core, options.data, "kafka", "do not serve the log: asterism up --kafka-port 9092 turns it on"));
-  if (service.nodes.front().authentication && options.user.empty() && !server_login())
-    return fail(ErrorCode::unauthorized, "the cluster in {} wants a login: give --user NAME, and --password-file FILE",
-                options.data);
+  const bool asks = service.nodes.front().authentication && !server_login() && options.password_file.empty();
+  if (asks && !options.user.empty() && !(is_terminal(0) && is_terminal(2)))  // standard input may hold records
+    return fail(ErrorCode::invalid_argument, "--user needs --password-file FILE where there is no terminal to ask on");
+  TRY(const Login login, choose_login(service.nodes.front(), options.data, options.user, options.password_file));
   // Nodes may tell their clients host names.
   std::unique_ptr<Network> network = service.tls ? std::move(service.tls) : make_named_network(core);
   std::unique_ptr<LogAccess> access(new LogAccess(core, std::move(network)));
   for (const NodeConfig& node : service.nodes) access->brokers_.push_back(node.service_address("kafka"));
-  if (const std::optional<Login>& login = server_login()) {
-    access->user_ = login->user;
-    access->password_ = login->password;
-  } else if (service.nodes.front().authentication) {
-    access->user_ = options.user;
-    TRY(access->password_, read_password(options));
-  }
+  access->user_ = login.user;
+  access->password_ = login.password;
   return access;
 }
 

@@ -5,7 +5,6 @@
 #include "engine/runtime/timeout.h"
 #include "front/command/ask_nodes.h"
 #include "front/command/output.h"
-#include "front/command/passwords.h"
 #include "services/queues/cli/amqp1_backlog.h"
 #include "services/queues/cli/amqp_backlog.h"
 #include "services/queues/cli/broker_side.h"
