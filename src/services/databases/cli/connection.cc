@@ -8,6 +8,7 @@
 #include "front/command/ask_nodes.h"
 #include "front/command/node_tls.h"
 #include "front/command/open_cluster.h"
+#include "front/command/printable.h"
 #include "front/command/server_tls.h"
 #include "services/databases/server/scripts.h"
 

@@ -108,7 +108,7 @@ Task<Result<std::vector<LogAccess::Topic>>> LogAccess::all_topics() { return ask
 Result<LogAccess::Place> LogAccess::parse_place(const std::string& text) const {
   if (text == "start") return Place{{}, kafka::earliest_timestamp};
   if (text == "end") return Place{{}, kafka::latest_timestamp};
-  if (const auto offset = parse_as<int64_t>(text); offset && *offset >= 0) return Place{*offset};
+  if (const auto offset = parse_as<int64_t>(text); offset && *offset >= 0) return Place{offset};
   const auto since = parse_since(text, core_.clock().wall_now().us);
   if (!since) return fail(ErrorCode::invalid_argument, "'{}' is none of: {}", printable(text), place_help);
   return Place{{}, std::max<int64_t>(*since / 1000, 0)};
