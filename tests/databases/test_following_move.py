@@ -166,6 +166,20 @@ def test_a_move_begins_again_after_a_failover(cluster, instance, number):
     check_place(cluster, name, "second")
 
 
+def test_a_move_waits_while_the_socket_of_the_source_is_missing(cluster):
+    """PostgreSQL removes its socket when it ends, a moment before its node notices."""
+    sql(cluster, "CREATE TABLE kept AS SELECT 7 AS n", dbname="waiting")
+    socket = cluster.data / cluster.nodes[settled(cluster)[0]]["name"] / "data/databases/0/server/.s.PGSQL.5432"
+    hidden = socket.rename(socket.with_name("hidden"))
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        moving = pool.submit(move, cluster, "waiting")
+        concurrent.futures.wait([moving], timeout=2)
+        hidden.rename(socket)
+        assert moving.result().returncode == 0, moving.result().stderr
+    check_place(cluster, "waiting", "second")
+    assert sql(cluster, "TABLE kept", dbname="waiting") == 7
+
+
 def test_a_failover_within_the_pause_ends_the_pause_and_the_move_begins_again(cluster):
     primary = settled(cluster, name="second")[0]
     # The refresh is part of the pause.

@@ -208,7 +208,10 @@ Result<uint64_t> Postmaster::early_commits() {
 
 Task<Result<std::unique_ptr<Stream>>> Postmaster::connect() {
   if (!server_) co_return fail(ErrorCode::unavailable, "PostgreSQL does not run");
-  CO_TRY(auto stream, server_->connect(folder_ + server_socket));
+  auto connected = server_->connect(folder_ + server_socket);
+  // A server that ends removes its socket. To callers not_found means a missing database, and they would not try again.
+  if (!connected && connected.error().code == ErrorCode::not_found) connected.error().code = ErrorCode::unavailable;
+  CO_TRY(auto stream, std::move(connected));
   // A login may wait for a client's lock, but a server that works refuses TLS at once.
   CO_TRY_STATUS(co_await write_all(*stream, wire::encode_start({.code = wire::tls_request_code})));
   const Result<Bytes> answer = co_await with_timeout(patience(), read_some(*stream, 1));
