@@ -83,7 +83,7 @@ def consumer(cluster, group):
                                      "enable.partition.eof": True})
 
 
-def records(cluster, topic, partitions, group="nobody"):
+def records(cluster, topic, partitions, group="nobody", tries=5):
     """By partition, from the group's offsets on: offset, timestamp, key, value and headers."""
     reader = consumer(cluster, group)
     reader.assign([confluent_kafka.TopicPartition(topic, k) for k in range(partitions)])
@@ -91,6 +91,10 @@ def records(cluster, topic, partitions, group="nobody"):
     while len(ended) < partitions:
         message = reader.poll(90)
         assert message is not None, f"{topic} has not ended"
+        # During an election Kafka's protocol sends the client elsewhere, but librdkafka 2.0 drops the assignment.
+        if message.error() and message.error().code() == confluent_kafka.KafkaError.NOT_COORDINATOR and tries > 1:
+            reader.close()
+            return records(cluster, topic, partitions, group, tries - 1)
         if message.error() and message.error().code() == confluent_kafka.KafkaError._PARTITION_EOF:
             ended.add(message.partition())
         elif not message.error():
