@@ -92,5 +92,8 @@ def checkout(folder):
     (folder / "asterism").symlink_to(pathlib.Path(ASTERISM).resolve())
     shutil.copytree(ROOT / "examples", folder / "examples")
     with standard_ports():
-        yield folder
-        check(folder, "./asterism down")
+        try:
+            yield folder
+        finally:
+            has_stopped = succeeds(folder, "./asterism down")
+        assert has_stopped

@@ -24,7 +24,7 @@ pytestmark = pytest.mark.extra(seconds=2400, prints=True)
 
 
 def program_of(release):
-    """Built once, and kept in the user's cache."""
+    """Built once, and kept in the user's cache. The releases need the package libavro-dev beside today's."""
     kept = pathlib.Path(os.environ.get("XDG_CACHE_HOME", pathlib.Path.home() / ".cache")) / f"asterism-{release}" / "asterism"
     if not kept.exists():
         with tempfile.TemporaryDirectory() as source:
