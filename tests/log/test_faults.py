@@ -135,10 +135,13 @@ def test_a_batch_behind_one_that_came_before_the_election_is_not_out_of_order(cl
 
     wait_until(lambda: leaders() == [old], 20, "the preferred replica to lead")
     nodes.pop(old).close()
-    assert [produce(node, 1) for node in nodes.values()] == [NOT_LEADER] * 2
+    assert [produce(node, 2) for node in nodes.values()] == [NOT_LEADER] * 2
     cluster.kill(old)
     (new,) = wait_until(leaders, 20, "a new leader")
-    assert [produce(nodes[new], sequence) for sequence in (2, 3, 9, 1, 2, 3)] == [NOT_LEADER] * 2 + [OUT_OF_ORDER, 0, 0, 0]
+    # The new leader cannot know whether another node has refused batch 1.
+    with socket.create_connection(nodes[new].getpeername(), 20) as connection:
+        assert [produce(connection, sequence) for sequence in (2, 1, 9)] == [NOT_LEADER, 0, OUT_OF_ORDER]
+    assert [produce(nodes[new], sequence) for sequence in (3, 4, 9, 2, 3, 4)] == [NOT_LEADER] * 2 + [OUT_OF_ORDER, 0, 0, 0]
     for node in nodes.values():
         node.close()
     cluster.start(old)

@@ -20,6 +20,8 @@ constexpr uint8_t snapshot_version = 1, compacted_snapshot_version = 2, transact
 constexpr size_t compacted_records_bytes_max = 32 << 20;
 constexpr uint64_t compacted_segment_bytes_least = 4 << 20, segments_of_prefix = 16;
 constexpr Duration overload_pause = 2ms;
+/// How long a new leader answers a gap before a producer's first batch in its term with not_leader.
+constexpr Duration handover_time = 10s;
 /// How long records are unpacked before others have the core.
 constexpr Duration longest_turn = 1ms;
 
@@ -49,7 +51,8 @@ Task<Answer<void>> Partition::become_ready(Instant deadline) {
   if (!applied) co_return refuse(LogError::timed_out);
   if (ready_in_ == term) co_return Answer<void>();  // another call was here, and batches may be under way since
   ready_in_ = term;
-  next_offset_ = log_.next_record();
+  ready_since_ = executor_.now();
+  first_offset_of_term_ = next_offset_ = log_.next_record();
   under_way_.clear();
   if (defects_.has(defect::forget_producers)) producers_.clear();
   co_return Answer<void>();
@@ -181,6 +184,10 @@ Task<Answer<std::unique_ptr<Partition::Appending>>> Partition::append_in_turn(In
     if (term != 0 && term != ready_in_.value) co_return refuse(LogError::not_leader);
     const Producers::Check check = known_of(header.producer_id).check(header, incoming.admission);
     const LogError refusal = error_of(check.verdict);
+    // The missing batch may have gone to the former leader. An error of sequence can end librdkafka before 2.3 then.
+    if (refusal == LogError::sequence_out_of_order && executor_.now() < ready_since_ + handover_time &&
+        !known_of(header.producer_id).has_written_from(header.producer_id, first_offset_of_term_))
+      co_return refuse(LogError::not_leader);
     // A leader that was replaced and has not heard of it lacks what the next one took.
     if (refusal != LogError::none && !std::exchange(still_leads, true)) {
       if (!co_await with_deadline(deadline, groups_.read_barrier(group_))) co_return refuse(LogError::not_leader);

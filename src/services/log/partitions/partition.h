@@ -214,8 +214,10 @@ class Partition final : public group::StateMachine {
   // While it leads.
   group::Term ready_in_;      // everything of earlier terms is applied
   uint64_t next_offset_ = 0;  // of the next batch
-  Producers under_way_;       // of producers with batches that are not applied
-  Line line_;                 // of the calls that append
+  uint64_t first_offset_of_term_ = 0;
+  Instant ready_since_;
+  Producers under_way_;  // of producers with batches that are not applied
+  Line line_;            // of the calls that append
 };
 
 }  // namespace asterism::log

@@ -40,6 +40,9 @@ class Producers {
   /// next. For a marker, `admission` has its number.
   Check check(const kafka::RecordBatch& batch, Admission admission = {}) const;
   bool knows(int64_t producer) const { return producers_.contains(producer); }
+  bool has_written_from(int64_t id, uint64_t offset) const {
+    return knows(id) && producers_.at(id).last_offset >= offset;
+  }
   /// The number of the producer's latest marker; 0 if none is known.
   int64_t latest_marker(int64_t producer) const { return knows(producer) ? producers_.at(producer).ended : 0; }
   bool has_open_transaction(int64_t producer, int16_t epoch) const;
