@@ -1,7 +1,6 @@
 #include "services/ledgers/extended_key.h"
 
 #include <openssl/evp.h>
-#include <secp256k1.h>
 
 #include <algorithm>
 #include <ranges>
@@ -14,11 +13,6 @@ namespace {
 
 constexpr size_t mnemonic_bytes_max = 1024;
 constexpr int seed_rounds = 2048;
-
-const secp256k1_context* curve() {
-  static const secp256k1_context* const context = secp256k1_context_create(SECP256K1_CONTEXT_NONE);
-  return context;
-}
 
 /// The halves of HMAC-SHA512.
 std::pair<Hash, Hash> hmac_halves(BytesView key, BytesView message) {

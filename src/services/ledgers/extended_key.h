@@ -1,12 +1,20 @@
 // Keys that follow from one another (BIP 32) and from a mnemonic (BIP 39).
 #pragma once
 
+#include <secp256k1.h>
+
 #include <optional>
 
 #include "engine/base/result.h"
 #include "services/ledgers/types.h"
 
 namespace asterism::ledgers {
+
+/// The one context of libsecp256k1.
+inline const secp256k1_context* curve() {
+  static const secp256k1_context* const context = secp256k1_context_create(SECP256K1_CONTEXT_NONE);
+  return context;
+}
 
 /// Children with this bit in their number follow from the private key only.
 inline constexpr uint32_t hardened = 0x8000'0000;

@@ -7,18 +7,16 @@
 #include <algorithm>
 
 #include "services/ledgers/bitcoin/transaction.h"
+#include "services/ledgers/extended_key.h"
 
 namespace asterism::bitcoin {
 namespace {
 
+using ledgers::curve;
+
 constexpr uint8_t der_sequence = 0x30;
 constexpr uint8_t der_integer = 0x02;
 constexpr size_t signature_bytes_max = 72;
-
-const secp256k1_context* context() {
-  static const secp256k1_context* const context = secp256k1_context_create(SECP256K1_CONTEXT_NONE);
-  return context;
-}
 
 /// A positive integer in its shortest form.
 bool skip_strict_integer(ByteReader& in) {
@@ -62,9 +60,9 @@ std::optional<secp256k1_ecdsa_signature> parse_lax(BytesView signature) {
   const bool r_fits = read_lax_integer(in, compact), s_fits = read_lax_integer(in, compact + 32);
   if (in.failed()) return std::nullopt;
   secp256k1_ecdsa_signature parsed;
-  if (!r_fits || !s_fits || secp256k1_ecdsa_signature_parse_compact(context(), &parsed, compact) == 0) {
+  if (!r_fits || !s_fits || secp256k1_ecdsa_signature_parse_compact(curve(), &parsed, compact) == 0) {
     constexpr unsigned char zeros[64] = {};
-    (void)secp256k1_ecdsa_signature_parse_compact(context(), &parsed, zeros);
+    (void)secp256k1_ecdsa_signature_parse_compact(curve(), &parsed, zeros);
   }
   return parsed;
 }
@@ -91,50 +89,48 @@ bool is_strict_der(BytesView signature) {
 
 bool has_low_s(BytesView signature) {
   const auto parsed = parse_lax(signature);
-  return parsed && secp256k1_ecdsa_signature_normalize(context(), nullptr, &*parsed) == 0;
+  return parsed && secp256k1_ecdsa_signature_normalize(curve(), nullptr, &*parsed) == 0;
 }
 
 bool verify_ecdsa(BytesView key, BytesView signature, const Hash& digest) {
   secp256k1_pubkey point;
   auto parsed = parse_lax(signature);
-  if (!parsed || secp256k1_ec_pubkey_parse(context(), &point, octets(key), key.size()) == 0) return false;
-  secp256k1_ecdsa_signature_normalize(context(), &*parsed, &*parsed);  // the library takes no other
-  return secp256k1_ecdsa_verify(context(), &*parsed, digest.bytes.data(), &point) == 1;
+  if (!parsed || secp256k1_ec_pubkey_parse(curve(), &point, octets(key), key.size()) == 0) return false;
+  secp256k1_ecdsa_signature_normalize(curve(), &*parsed, &*parsed);  // the library takes no other
+  return secp256k1_ecdsa_verify(curve(), &*parsed, digest.bytes.data(), &point) == 1;
 }
 
 bool verify_schnorr(const Hash& key, BytesView signature, const Hash& digest) {
   secp256k1_xonly_pubkey point;
-  return signature.size() == 64 && secp256k1_xonly_pubkey_parse(context(), &point, key.bytes.data()) == 1 &&
-         secp256k1_schnorrsig_verify(context(), octets(signature), digest.bytes.data(), digest.bytes.size(), &point) ==
-             1;
+  return signature.size() == 64 && secp256k1_xonly_pubkey_parse(curve(), &point, key.bytes.data()) == 1 &&
+         secp256k1_schnorrsig_verify(curve(), octets(signature), digest.bytes.data(), digest.bytes.size(), &point) == 1;
 }
 
 std::optional<Bytes> compressed_public_key(const Hash& private_key) {
   secp256k1_pubkey point;
-  if (secp256k1_ec_pubkey_create(context(), &point, private_key.bytes.data()) == 0) return std::nullopt;
+  if (secp256k1_ec_pubkey_create(curve(), &point, private_key.bytes.data()) == 0) return std::nullopt;
   unsigned char bytes[33];
   size_t size = sizeof bytes;
-  secp256k1_ec_pubkey_serialize(context(), bytes, &size, &point, SECP256K1_EC_COMPRESSED);
+  secp256k1_ec_pubkey_serialize(curve(), bytes, &size, &point, SECP256K1_EC_COMPRESSED);
   return Bytes(reinterpret_cast<const char*>(bytes), size);
 }
 
 std::optional<Bytes> sign_ecdsa(const Hash& private_key, const Hash& digest) {
   secp256k1_ecdsa_signature signature;
-  if (secp256k1_ecdsa_sign(context(), &signature, digest.bytes.data(), private_key.bytes.data(), nullptr, nullptr) ==
-      0) {
+  if (secp256k1_ecdsa_sign(curve(), &signature, digest.bytes.data(), private_key.bytes.data(), nullptr, nullptr) == 0) {
     return std::nullopt;
   }
   unsigned char bytes[signature_bytes_max];
   size_t size = sizeof bytes;
-  if (secp256k1_ecdsa_signature_serialize_der(context(), bytes, &size, &signature) == 0) return std::nullopt;
+  if (secp256k1_ecdsa_signature_serialize_der(curve(), bytes, &size, &signature) == 0) return std::nullopt;
   return Bytes(reinterpret_cast<const char*>(bytes), size);
 }
 
 std::optional<Bytes> sign_schnorr(const Hash& private_key, const Hash& digest) {
   secp256k1_keypair pair;
   unsigned char bytes[64];
-  if (secp256k1_keypair_create(context(), &pair, private_key.bytes.data()) == 0 ||
-      secp256k1_schnorrsig_sign32(context(), bytes, digest.bytes.data(), &pair, nullptr) == 0) {
+  if (secp256k1_keypair_create(curve(), &pair, private_key.bytes.data()) == 0 ||
+      secp256k1_schnorrsig_sign32(curve(), bytes, digest.bytes.data(), &pair, nullptr) == 0) {
     return std::nullopt;
   }
   return Bytes(reinterpret_cast<const char*>(bytes), sizeof bytes);
@@ -142,17 +138,17 @@ std::optional<Bytes> sign_schnorr(const Hash& private_key, const Hash& digest) {
 
 bool is_public_key(BytesView key) {
   secp256k1_pubkey point;
-  return !key.empty() && secp256k1_ec_pubkey_parse(context(), &point, octets(key), key.size()) == 1;
+  return !key.empty() && secp256k1_ec_pubkey_parse(curve(), &point, octets(key), key.size()) == 1;
 }
 
 std::optional<Bytes> sign_message(const Hash& private_key, BytesView message) {
   secp256k1_ecdsa_recoverable_signature signature;
-  if (secp256k1_ecdsa_sign_recoverable(context(), &signature, message_digest(message).bytes.data(),
+  if (secp256k1_ecdsa_sign_recoverable(curve(), &signature, message_digest(message).bytes.data(),
                                        private_key.bytes.data(), nullptr, nullptr) == 0)
     return std::nullopt;
   ledgers::FixedBytes<64> compact;
   int id = 0;
-  secp256k1_ecdsa_recoverable_signature_serialize_compact(context(), compact.bytes.data(), &id, &signature);
+  secp256k1_ecdsa_recoverable_signature_serialize_compact(curve(), compact.bytes.data(), &id, &signature);
   return static_cast<char>(message_mark + compressed_mark + id) + Bytes(compact.view());
 }
 
@@ -161,12 +157,12 @@ std::optional<Bytes> signer_of_message(BytesView signature, BytesView message) {
   const int mark = static_cast<uint8_t>(signature[0]) - message_mark;
   secp256k1_ecdsa_recoverable_signature parsed;
   secp256k1_pubkey point;
-  if (secp256k1_ecdsa_recoverable_signature_parse_compact(context(), &parsed, octets(signature) + 1, mark & 3) == 0 ||
-      secp256k1_ecdsa_recover(context(), &point, &parsed, message_digest(message).bytes.data()) == 0)
+  if (secp256k1_ecdsa_recoverable_signature_parse_compact(curve(), &parsed, octets(signature) + 1, mark & 3) == 0 ||
+      secp256k1_ecdsa_recover(curve(), &point, &parsed, message_digest(message).bytes.data()) == 0)
     return std::nullopt;
   ledgers::FixedBytes<65> key;
   size_t size = key.bytes.size();
-  secp256k1_ec_pubkey_serialize(context(), key.bytes.data(), &size, &point,
+  secp256k1_ec_pubkey_serialize(curve(), key.bytes.data(), &size, &point,
                                 (mark & compressed_mark) != 0 ? SECP256K1_EC_COMPRESSED : SECP256K1_EC_UNCOMPRESSED);
   return Bytes(key.view().substr(0, size));
 }
@@ -193,12 +189,12 @@ std::optional<TaprootKey> taproot_output_key(const Hash& internal_key, const std
   secp256k1_pubkey point;
   TaprootKey key;
   int has_odd_y = 0;
-  if (secp256k1_xonly_pubkey_parse(context(), &internal, internal_key.bytes.data()) == 0 ||
-      secp256k1_xonly_pubkey_tweak_add(context(), &point, &internal, tweak.bytes.data()) == 0 ||
-      secp256k1_xonly_pubkey_from_pubkey(context(), &output, &has_odd_y, &point) == 0) {
+  if (secp256k1_xonly_pubkey_parse(curve(), &internal, internal_key.bytes.data()) == 0 ||
+      secp256k1_xonly_pubkey_tweak_add(curve(), &point, &internal, tweak.bytes.data()) == 0 ||
+      secp256k1_xonly_pubkey_from_pubkey(curve(), &output, &has_odd_y, &point) == 0) {
     return std::nullopt;
   }
-  secp256k1_xonly_pubkey_serialize(context(), key.x.bytes.data(), &output);
+  secp256k1_xonly_pubkey_serialize(curve(), key.x.bytes.data(), &output);
   key.has_odd_y = has_odd_y != 0;
   return key;
 }
@@ -208,14 +204,14 @@ std::optional<Hash> taproot_private_key(const Hash& private_key) {
   secp256k1_xonly_pubkey internal;
   unsigned char bytes[32];
   Hash output;
-  if (secp256k1_keypair_create(context(), &pair, private_key.bytes.data()) == 0 ||
-      secp256k1_keypair_xonly_pub(context(), &internal, nullptr, &pair) == 0 ||
-      secp256k1_xonly_pubkey_serialize(context(), bytes, &internal) == 0) {
+  if (secp256k1_keypair_create(curve(), &pair, private_key.bytes.data()) == 0 ||
+      secp256k1_keypair_xonly_pub(curve(), &internal, nullptr, &pair) == 0 ||
+      secp256k1_xonly_pubkey_serialize(curve(), bytes, &internal) == 0) {
     return std::nullopt;
   }
   const Hash tweak = tagged_hash("TapTweak", {reinterpret_cast<const char*>(bytes), sizeof bytes});
-  if (secp256k1_keypair_xonly_tweak_add(context(), &pair, tweak.bytes.data()) == 0 ||
-      secp256k1_keypair_sec(context(), output.bytes.data(), &pair) == 0) {
+  if (secp256k1_keypair_xonly_tweak_add(curve(), &pair, tweak.bytes.data()) == 0 ||
+      secp256k1_keypair_sec(curve(), output.bytes.data(), &pair) == 0) {
     return std::nullopt;
   }
   return output;

@@ -101,10 +101,11 @@ Task<Result<json::object>> prepare(ChainAccess& chain, const ChainOptions& optio
   co_return transaction;
 }
 
-Task<Status> send(ChainAccess& chain, const ChainOptions& options) {
-  Bytes data;
+/// The encoded arguments follow `data`, which is the code of a new contract or empty.
+Task<Status> transact(ChainAccess& chain, const ChainOptions& options, Bytes data) {
   if (!options.signature.empty()) {
-    CO_TRY(data, ledgers::encode_call(options.signature, options.arguments));
+    CO_TRY(const Bytes arguments, ledgers::encode_call(options.signature, options.arguments));
+    data += arguments;
   }
   CO_TRY(json::object transaction, co_await prepare(chain, options, std::move(data)));
   // Says why, where it would be reverted.
@@ -112,6 +113,8 @@ Task<Status> send(ChainAccess& chain, const ChainOptions& options) {
   CO_TRY(const json::object receipt, co_await chain.send(transaction));
   co_return co_await tell(receipt, options);
 }
+
+Task<Status> send(ChainAccess& chain, const ChainOptions& options) { return transact(chain, options, {}); }
 
 constexpr uint64_t code_file_bytes_max = 64 << 20;  // compilers write much beside the code
 
@@ -134,14 +137,7 @@ Result<Bytes> read_code(const std::string& path) {
 
 Task<Status> deploy(ChainAccess& chain, const ChainOptions& options) {
   CO_TRY(Bytes code, read_code(options.file));
-  if (!options.signature.empty()) {
-    CO_TRY(const Bytes arguments, ledgers::encode_call(options.signature, options.arguments));
-    code += arguments;
-  }
-  CO_TRY(json::object transaction, co_await prepare(chain, options, std::move(code)));
-  CO_TRY(transaction["gas"], co_await chain.call("eth_estimateGas", {transaction}));
-  CO_TRY(const json::object receipt, co_await chain.send(transaction));
-  co_return co_await tell(receipt, options);
+  co_return co_await transact(chain, options, std::move(code));
 }
 
 Task<Status> call(ChainAccess& chain, const ChainOptions& options) {
