@@ -2,6 +2,7 @@
 
 #include <cmath>
 #include <limits>
+#include <ranges>
 #include <span>
 
 #include "engine/base/ascii.h"
@@ -90,9 +91,7 @@ const Strategy* find_class(std::span<const Strategy> known, std::string_view pac
 }
 
 std::string strategy_names(std::span<const Strategy> known) {
-  std::string names;
-  for (const Strategy& each : known) names += (names.empty() ? "" : ", ") + std::string(each.name);
-  return names;
+  return fmt::to_string(fmt::join(std::views::transform(known, &Strategy::name), ", "));
 }
 
 /// Takes a number off the front.
