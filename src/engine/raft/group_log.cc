@@ -109,17 +109,11 @@ Status GroupLog::take_payloads(std::vector<Entry> stored) {
 /// In the place of an entry's kind: a normal entry whose payload is in the kept log. Term and index follow.
 constexpr uint8_t reference_kind = 3;
 
-static void put_entries(ByteWriter& out, const auto& entries, LogIndex referenced) {
-  out.varint(std::ranges::size(entries));
-  for (const Entry& entry : entries) {
-    if (entry.index > referenced || entry.kind != EntryKind::normal) {
-      encode(entry, out);
-      continue;
-    }
-    out.u8(reference_kind);
-    out.varint(entry.term.value);
-    out.varint(entry.index.value);
-  }
+static void put_entry(ByteWriter& out, const Entry& entry, LogIndex referenced) {
+  if (entry.index > referenced || entry.kind != EntryKind::normal) return encode(entry, out);
+  out.u8(reference_kind);
+  out.varint(entry.term.value);
+  out.varint(entry.index.value);
 }
 
 static Result<std::vector<Entry>> get_stored_entries(ByteReader& in, LogIndex& referenced) {
@@ -156,8 +150,8 @@ GroupLog::Records GroupLog::encode_write(const Write& write, size_t record_bytes
     bytes.reserve(about);
     ByteWriter out(bytes);
     encode(state, out);
-    put_entries(out, entries.subspan(done, end - done), referenced);
-    done = end;
+    out.varint(end - done);
+    while (done < end) put_entry(out, entries[done++], referenced);
   } while (done < entries.size());
   return records;
 }
@@ -171,21 +165,29 @@ GroupLog::Records GroupLog::encode_base(size_t record_bytes) const {
   encode(meta, out);
   out.u8(snapshot_data_ ? 1 : 0);
   if (snapshot_data_) out.sized(*snapshot_data_);
-  if (!kept_) bytes.reserve(bytes.size() + entry_bytes_);
-  put_entries(out, entries_, referenced_);
-  Records records{GroupRecord::base, {}};
-  if (bytes.size() <= record_bytes) {
-    records.payloads.push_back(std::move(bytes));
-    return records;
+  if (!kept_) bytes.reserve(bytes.size() + std::min<size_t>(entry_bytes_, record_bytes));
+  out.varint(entries_.size());
+  // Pieces are cut off while the entries are encoded, so that memory never holds a long base twice.
+  constexpr size_t header_bytes_max = 20;
+  std::vector<Bytes> pieces;
+  for (auto next = entries_.begin();; put_entry(out, *next++, referenced_)) {
+    size_t cut = 0;
+    for (; bytes.size() - cut > record_bytes; cut += record_bytes) {
+      pieces.emplace_back().reserve(header_bytes_max + record_bytes);
+      pieces.back().append(bytes, cut, record_bytes);
+    }
+    bytes.erase(0, cut);
+    if (next == entries_.end()) break;
   }
-  records.kind = GroupRecord::base_piece;
-  for (size_t offset = 0; offset < bytes.size(); offset += record_bytes) {
-    ByteWriter piece(records.payloads.emplace_back());
-    piece.varint(offset);
-    piece.varint(bytes.size());
-    piece.raw(BytesView(bytes).substr(offset, record_bytes));
+  const size_t whole_bytes = pieces.size() * record_bytes + bytes.size();
+  pieces.push_back(std::move(bytes));
+  if (pieces.size() == 1) return {GroupRecord::base, std::move(pieces)};
+  for (size_t i = 0; i < pieces.size(); ++i) {
+    Bytes header;
+    for (const size_t field : {i * record_bytes, whole_bytes}) ByteWriter(header).varint(field);
+    pieces[i].insert(0, header);
   }
-  return records;
+  return {GroupRecord::base_piece, std::move(pieces)};
 }
 
 /// Pieces whose beginning is missing belong to a base that was released, or never finished.

@@ -48,6 +48,25 @@ TEST(GroupLog, AWriteOfAnySizeIsCutIntoRecords) {
   EXPECT_EQ(GroupLog::encode_write(write_of(1, 0, 0)).payloads.size(), 1u);
 }
 
+TEST(GroupLog, ThePiecesOfABaseAreItsBytesWhereverTheyAreCut) {
+  GroupLog log = new_log();
+  ASSERT_TRUE(log.apply(write_of(1, 5, 40), nullptr));
+  const Bytes whole = log.encode_base().payloads.at(0);
+  for (size_t record_bytes = 1; record_bytes < whole.size(); ++record_bytes) {
+    Bytes joined;
+    const GroupLog::Records records = log.encode_base(record_bytes);
+    for (const Bytes& piece : records.payloads) {
+      ByteReader in(piece);
+      ASSERT_EQ(in.varint(), joined.size());
+      ASSERT_EQ(in.varint(), whole.size());
+      ASSERT_EQ(in.remaining(), std::min(record_bytes, whole.size() - joined.size()));
+      joined += in.rest();
+    }
+    ASSERT_EQ(joined, whole) << record_bytes;
+  }
+  EXPECT_EQ(log.encode_base(whole.size()).kind, GroupRecord::base);
+}
+
 TEST(GroupLog, ABaseOfAnySizeIsCutIntoRecords) {
   GroupLog log = new_log();
   ASSERT_TRUE(log.apply(write_of(1, 5, GroupLog::record_bytes_wanted / 2), nullptr));

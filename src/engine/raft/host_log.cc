@@ -116,13 +116,14 @@ bool Host::try_append(Append& append) {
   if (group == nullptr) return true;
   Position last;
   for (; append.done < append.records.payloads.size(); ++append.done) {
-    auto position =
-        wal_->append(group->id, static_cast<uint8_t>(append.records.kind), append.records.payloads[append.done]);
+    Bytes& payload = append.records.payloads[append.done];
+    auto position = wal_->append(group->id, static_cast<uint8_t>(append.records.kind), payload);
     if (!position && position.error().code == ErrorCode::overloaded) return false;
     if (!position) {
       stop(position.error());
       return true;
     }
+    Bytes().swap(payload);  // the log has copied it
     last = *position;
     if (append.done == 0) append.first = last;
   }
