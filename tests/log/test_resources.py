@@ -104,6 +104,7 @@ def test_idle_topics_give_back_memory_and_expired_records(tmp_path):
         assert size_of(segments(cluster, 0)) > 30 * 12_000_000
         for topic in topics:
             must(cluster, "topic", "set", topic.name, "retention.ms=1")
-        wait_until(lambda: size_of(segments(cluster, 0)) < 30 * 1_100_000, 45, "expired records to go", every=0.2)
+        # A partition's last file, of up to three records, may stay until the next round of retention.
+        wait_until(lambda: size_of(segments(cluster, 0)) < 30 * 1_600_000, 45, "expired records to go", every=0.2)
         wait_until(lambda: metric_sum(cluster.nodes[0], "asterism_log_expired_offsets_total") >= 30 * 22, 10, "the count")
         assert 1 <= cluster.log(0).count("retention has deleted") <= 2
