@@ -8,26 +8,32 @@
 
 namespace asterism {
 
+std::string escape_numeric_host(std::string text) {
+  const auto url = boost::urls::parse_uri_reference(text);
+  if (url && url->host_type() == boost::urls::host_type::ipv4 && !url->path().empty() && !url->is_path_absolute())
+    text.insert(static_cast<size_t>(url->encoded_host().data() - text.data()), "%3");
+  return text;
+}
+
 Result<Url> parse_url(std::string_view text) {
   const auto invalid = [](const char* why) { return fail(ErrorCode::invalid_argument, "the URL {}", why); };
-  const auto parsed = boost::urls::parse_uri(text);
+  const std::string escaped = escape_numeric_host(std::string(text));
+  const auto parsed = boost::urls::parse_uri(escaped);
   if (!parsed) return invalid("is malformed: write it like https://example.org/path");
   Url url{.tls = parsed->scheme_id() == boost::urls::scheme::https};
   if (!url.tls && parsed->scheme_id() != boost::urls::scheme::http)
     return invalid("must begin with http:// or https://");
   if (parsed->has_userinfo()) return invalid("must have no user and password");
   url.address.host = parsed->host_address();
-  if (url.address.host.empty()) return invalid("names no host");
+  if (url.address.host.empty() || percent_encode(url.address.host, ":") != url.address.host)
+    return invalid("names no host");
   const uint16_t usual = url.tls ? 443 : 80;
   const std::string_view port = parsed->port();
   url.address.port = port.empty() ? usual : parse_as<uint16_t>(port).value_or(0);
   if (url.address.port == 0) return invalid("has no port from 1 to 65535");
-  url.host = url.address.port == usual ? std::string(parsed->encoded_host()) : url.address.to_string();
-  if (const std::string_view target = parsed->encoded_target(); target.starts_with('/')) {
-    url.target = target;
-  } else {
-    url.target += target;
-  }
+  url.host = url.address.port == usual ? parsed->host() : url.address.to_string();
+  url.target = std::string_view(parsed->encoded_target());
+  if (!url.target.starts_with('/')) url.target.insert(0, "/");
   return url;
 }
 

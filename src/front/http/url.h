@@ -17,6 +17,8 @@ struct Url {
   bool operator==(const Url&) const = default;
 };
 
+/// For Boost.URL 1.81, which ends a host such as 10.0.0.1.example.org behind its IPv4 address: escapes its first digit.
+std::string escape_numeric_host(std::string text);
 /// Of http and https. Errors: invalid_argument, in words that do not repeat the text, which may hold a key.
 Result<Url> parse_url(std::string_view text);
 

@@ -13,6 +13,14 @@ TEST(Url, HasWhatARequestNeeds) {
   EXPECT_EQ(parse_url("https://[::1]:1?x").value(), (Url{true, {"::1", 1}, "[::1]:1", "/?x"}));
 }
 
+TEST(Url, ANameMayBeginLikeAnAddress) {
+  EXPECT_EQ(parse_url("http://10.0.0.1.example.org:81/a").value(),
+            (Url{false, {"10.0.0.1.example.org", 81}, "10.0.0.1.example.org:81", "/a"}));
+  EXPECT_EQ(parse_url("http://1.2.3.4x").value(), (Url{false, {"1.2.3.4x", 80}, "1.2.3.4x", "/"}));
+  EXPECT_EQ(parse_url("http://[::1]/a").value().host, "[::1]");
+  EXPECT_FALSE(parse_url("http://10.0.0.1.example.org%0d%0a/"));
+}
+
 TEST(Url, RefusesWithoutRepeatingIt) {
   for (const char* text : {"", "example.org/secret", "ws://example.org/secret", "http:///secret", "http://a b/secret",
                            "http://u:secret@example.org", "http://example.org:70000/secret", "http://example.org:0",

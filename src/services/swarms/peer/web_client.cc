@@ -13,7 +13,9 @@ namespace asterism::swarms {
 constexpr Duration web_request_limit = 15s;
 constexpr size_t web_bytes_per_second_min = 64 << 10;
 
-static std::string escape_url(std::string_view text) { return percent_encode(text, "%:/?#[]@!$&'()*+,;="); }
+static std::string escape_url(std::string_view text) {
+  return escape_numeric_host(percent_encode(text, "%:/?#[]@!$&'()*+,;="));
+}
 
 static std::unexpected<Error> malformed_url() {
   return fail(ErrorCode::invalid_argument, "the URL is malformed: write it like https://example.org/path");
