@@ -62,7 +62,8 @@ Task<void> Upkeep::lead() {
     co_await tidy();
     co_await forget_released();
     co_await give_up_absent();
-    for (const NodeId leaving : leaving_nodes(context_.member.cluster)) co_await clear_leaving(leaving);
+    for (const NodeId leaving : leaving_nodes(context_.member.cluster))
+      co_await give_up_copies(leaving, std::bind_front(&Upkeep::clear, this), /*only_while_down=*/false);
     if (!context_.defects.has(defect::forget_lacking_copies)) busy = co_await copy_lacking();
     if (!is_recoding_ && !owners_.led_that_know_coding().empty()) co_await tend_coding();
     if (!busy && spread_is_due() && !std::exchange(moving_, true)) tasks_.spawn(spread());
@@ -148,17 +149,17 @@ Task<void> Upkeep::give_up_absent() {
   }
 }
 
-/// Each of its copies goes from the names when there are enough others.
-Task<void> Upkeep::clear_leaving(NodeId leaving) {
+/// Each of the node's copies goes from the names when `replace` has made enough others.
+Task<void> Upkeep::give_up_copies(NodeId node, std::function<Task<bool>(uint64_t)> replace, bool only_while_down) {
   for (uint64_t from = 0;;) {
-    const std::vector<uint64_t> pieces = owners_.led_held_by(leaving, from, pieces_in_round());
-    if (pieces.empty()) co_return;
+    const std::vector<uint64_t> pieces = owners_.led_held_by(node, from, pieces_in_round());
+    if (pieces.empty() || (only_while_down && context_.member.liveness.up(node))) co_return;
     from = pieces.back() + 1;
     Step step;
-    step.mutable_lost()->set_node(leaving.value);
+    step.mutable_lost()->set_node(node.value);
     step.mutable_lost()->set_may_return(true);
     co_await side_by_side(pieces, [&](uint64_t piece) -> Task<void> {
-      if (co_await clear(piece)) step.mutable_lost()->add_pieces(piece);
+      if (co_await replace(piece)) step.mutable_lost()->add_pieces(piece);
     });
     if (step.lost().pieces_size() > 0 && !co_await owners_.take(std::move(step))) co_return;
   }

@@ -58,7 +58,7 @@ class Upkeep {
   Task<void> tidy();
   Task<void> forget_released();
   Task<void> give_up_absent();
-  Task<void> clear_leaving(NodeId leaving);
+  Task<void> give_up_copies(NodeId node, std::function<Task<bool>(uint64_t)> replace, bool only_while_down);
   /// Calls `work` for each piece, with enough calls in parallel to keep all nodes busy.
   Task<void> side_by_side(std::vector<uint64_t> pieces, std::function<Task<void>(uint64_t)> work);
   size_t pieces_in_round() const;

@@ -196,20 +196,12 @@ Task<Status> Upkeep::rebuild_missing(const PiecePlaces::Place& whole) {
 }
 
 Task<void> Upkeep::replace_fragments_of(NodeId absent) {
-  for (uint64_t from = 0;;) {
-    const std::vector<uint64_t> pieces = owners_.led_held_by(absent, from, pieces_in_round());
-    if (pieces.empty() || context_.member.liveness.up(absent)) break;
-    from = pieces.back() + 1;
-    Step step;
-    step.mutable_lost()->set_node(absent.value);
-    step.mutable_lost()->set_may_return(true);
-    co_await side_by_side(pieces, [&](uint64_t piece) -> Task<void> {
-      const auto place = owners_.led_place(piece);
-      if (!place || !*place || !(*place)->has_siblings) co_return;
-      if (co_await add_copy(piece)) step.mutable_lost()->add_pieces(piece);
-    });
-    if (step.lost().pieces_size() > 0 && !co_await owners_.take(std::move(step))) break;
-  }
+  const auto replace = [this](uint64_t piece) -> Task<bool> {
+    const auto place = owners_.led_place(piece);
+    if (!place || !*place || !(*place)->has_siblings) co_return false;
+    co_return static_cast<bool>(co_await add_copy(piece));
+  };
+  co_await give_up_copies(absent, replace, /*only_while_down=*/true);
   being_replaced_.erase(absent);
 }
 
