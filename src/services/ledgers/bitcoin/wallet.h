@@ -108,10 +108,6 @@ class Wallet {
   /// Unspent, also by what is in the pool; coinbases that are too young among them.
   std::vector<Coin> coins() const;
   bool is_mature(const Coin& owned) const;
-  /// Whether payments take it: its key is here, and it is mature and either confirmed or from our own payment.
-  bool is_spendable(const Coin& owned) const {
-    return owned.has_key && is_mature(owned) && (owned.height > 0 || owned.is_ours);
-  }
   enum class Conflicted : uint8_t { without, with };
   /// In the order of the chain, then of the pool. A conflicted transaction has the place of its conflict.
   std::vector<const Event*> history(Conflicted conflicted = Conflicted::without) const;

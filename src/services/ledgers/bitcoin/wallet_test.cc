@@ -18,7 +18,8 @@ class WalletTest : public testing::Test {
   static int64_t spendable(Wallet& of) {
     EXPECT_TRUE(of.follow(SIZE_MAX).value());
     int64_t sum = 0;
-    for (const Wallet::Coin& each : of.coins()) sum += of.is_spendable(each) ? each.output.value : 0;
+    for (const Wallet::Coin& each : of.coins())
+      if (each.has_key && of.is_mature(each) && (each.height > 0 || each.is_ours)) sum += each.output.value;
     return sum;
   }
 
