@@ -20,6 +20,7 @@ import queues
 import s3
 import shop
 import streams
+import wall_clock
 import torrents
 import zookeeper
 from cluster import wait_until
@@ -71,7 +72,8 @@ class Log(Service):
 
     def write(self, node, number):
         errors = []
-        self.producer.produce("numbers", str(number), partition=number % 3, on_delivery=lambda error, _: errors.append(error))
+        self.producer.produce("numbers", str(number), partition=number % 3, timestamp=int(wall_clock.now() * 1000),
+                              on_delivery=lambda error, _: errors.append(error))
         self.producer.flush(60)
         assert errors == [None]
 

@@ -2,6 +2,7 @@
 
 import glob
 import os
+import time
 
 
 def shift(monkeypatch, **offset):
@@ -11,3 +12,8 @@ def shift(monkeypatch, **offset):
     variables = {"LD_PRELOAD": " ".join(libraries), "FAKETIME_DONT_FAKE_MONOTONIC": 1, "NO_FAKE_STAT": 1, **offset}
     for name, value in variables.items():
         monkeypatch.setenv(name, str(value))
+
+
+def now():
+    """What new processes read, in seconds, where FAKETIME is an offset or absent."""
+    return time.time() + float(os.environ.get("FAKETIME", 0))

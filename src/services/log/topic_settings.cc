@@ -18,6 +18,8 @@ constexpr std::array compressions{"producer", "uncompressed", "gzip", "snappy", 
 constexpr std::array timestamp_types{"CreateTime", "LogAppendTime"};
 
 constexpr const char* unbounded = "9223372036854775807";
+const std::string after_setting = "message.timestamp.after.max.ms";
+const std::string difference_setting = "message.timestamp.difference.max.ms";
 // Why a setting has no effect.
 constexpr const char* as_sent = "No effect: batches are stored as their producers compressed them.";
 constexpr const char* always_synced =
@@ -56,7 +58,7 @@ constexpr auto settings = [] {
        "message.max.bytes"},
       {"message.downconversion.enable", "true", boolean, one_format},
       {"message.format.version", "3.0-IV1", text, one_format},
-      {"message.timestamp.after.max.ms", unbounded, long_number,
+      {"message.timestamp.after.max.ms", "3600000", long_number,
        "Records whose CreateTime is further in the future are refused."},
       {"message.timestamp.before.max.ms", unbounded, long_number,
        "Records whose CreateTime is further in the past are refused."},
@@ -207,11 +209,8 @@ TopicSettings TopicSettings::of(const SettingValues& values) {
     if (name == "max.compaction.lag.ms") into.max_compaction_lag_ms = to_number(value);
     if (name == "min.cleanable.dirty.ratio")
       std::from_chars(value.data(), value.data() + value.size(), into.dirty_ratio);
-    const bool both = name == "message.timestamp.difference.max.ms";
-    if (both || name == "message.timestamp.before.max.ms")
-      into.before_max_ms = std::min(into.before_max_ms, to_number(value));
-    if (both || name == "message.timestamp.after.max.ms")
-      into.after_max_ms = std::min(into.after_max_ms, to_number(value));
+    if (name == "message.timestamp.before.max.ms") into.before_max_ms = to_number(value);
+    if (name == after_setting) into.after_max_ms = to_number(value);
   };
   static const TopicSettings defaults = [] {
     TopicSettings all;
@@ -220,6 +219,11 @@ TopicSettings TopicSettings::of(const SettingValues& values) {
   }();
   TopicSettings result = defaults;
   for (const auto& [name, value] : values) take(result, name, value);
+  if (const auto both = values.find(difference_setting); both != values.end()) {
+    const int64_t most = to_number(both->second);
+    result.before_max_ms = std::min(result.before_max_ms, most);
+    result.after_max_ms = values.contains(after_setting) ? std::min(result.after_max_ms, most) : most;
+  }
   return result;
 }
 

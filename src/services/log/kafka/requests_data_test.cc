@@ -72,7 +72,7 @@ TEST_F(KafkaPartition, WithoutMemoryAFetchIsShortAndDoesNotWaitForMore) {
 }
 
 TEST_F(KafkaPartition, TheLatestTimeIsFoundAmongTheRecordsThatAreLeft) {
-  create();
+  create({{"message.timestamp.after.max.ms", std::to_string(INT64_MAX)}});
   EXPECT_EQ(offset_at(max_timestamp).offset, -1);
   for (const auto& times : {std::vector<int64_t>{10, 90, 20}, {30}, {50, 70, 70}, {60}}) produce(batch_of(times));
   EXPECT_EQ(offset_at(max_timestamp).offset, 1);
@@ -130,6 +130,21 @@ TEST_F(KafkaPartition, TimesOutsideTheTopicsBoundsAreRefused) {
   const auto taken = produce(batch_of({now - 30'000, now + 3'000'000}));
   EXPECT_EQ(taken.error, Error::none);
   EXPECT_EQ(taken.log_append_time_ms, -1);
+}
+
+TEST_F(KafkaPartition, ARecordFromTheFarFutureIsRefusedByDefault) {
+  create();
+  const int64_t now = now_ms();
+  EXPECT_EQ(produce(batch_of({now, now * 1000})).error, Error::invalid_timestamp);
+  EXPECT_EQ(produce(batch_of({now + 3'700'000})).error, Error::invalid_timestamp);
+  EXPECT_EQ(produce(batch_of({1, now + 3'500'000})).error, Error::none);
+}
+
+TEST(TopicSettings, EitherSettingRaisesTheBoundOfTheFuture) {
+  const auto after = [](const log::SettingValues& values) { return log::TopicSettings::of(values).after_max_ms; };
+  EXPECT_EQ(after({{"message.timestamp.after.max.ms", "7200000"}}), 7'200'000);
+  EXPECT_EQ(after({{"message.timestamp.difference.max.ms", "7200000"}}), 7'200'000);
+  EXPECT_EQ(after({{"message.timestamp.after.max.ms", "5"}, {"message.timestamp.difference.max.ms", "7200000"}}), 5);
 }
 
 TEST_F(KafkaPartition, AnEpochBeforeAllKnownOnesEndsWhereTheFirstBegins) {
