@@ -1,5 +1,6 @@
 #include "services/tables/cql/roles.h"
 
+#include "front/access/chosen_secret.h"
 #include "front/access/resource_pattern.h"
 #include "services/tables/cql/plan/plan_schema.h"
 #include "services/tables/language/elements.h"
@@ -152,6 +153,9 @@ class RoleStatements::Run {
     change.login = statement.options.login;
     change.superuser = statement.options.superuser;
     if (statement.options.options) change.options = option_map(*statement.options.options);
+    // The secret for S3 is stored among the options, and ends only with the password.
+    if (const auto secret = role->options.find(chosen_secret_option); change.options && secret != role->options.end())
+      change.options->insert(*secret);
     if (statement.options.password) {
       CO_TRY(change.password, answer(co_await of_.authenticator_.verifier(*statement.options.password)));
       CO_TRY(change.other_password,

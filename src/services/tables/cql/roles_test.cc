@@ -87,6 +87,15 @@ TEST_F(RolesTest, AUserMakesSoManyRequestsASecond) {
   for (int i = 0; i < 20; ++i) EXPECT_EQ(ask(*ada, query), "local\n");
 }
 
+TEST_F(RolesTest, NewOptionsKeepTheSecretForS3) {
+  as_admin("CREATE ROLE ada WITH OPTIONS = {'aws_secret': 'sealed', 'colour': 'green'}");
+  as_admin("ALTER ROLE ada WITH OPTIONS = {'requests_per_second': '3'}");
+  const std::string listed = ask(*admin_, "LIST ROLES OF ada");
+  EXPECT_THAT(listed, HasSubstr("sealed"));
+  EXPECT_THAT(listed, HasSubstr("requests_per_second"));
+  EXPECT_THAT(listed, ::testing::Not(HasSubstr("green")));
+}
+
 TEST_F(RolesTest, NothingButLoggingInIsServedBefore) {
   auto stream = dial();
   transmit(*stream, request_bytes(wire::Options{}, Version::v4, 1));
