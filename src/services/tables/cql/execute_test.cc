@@ -422,6 +422,41 @@ TEST_F(Execute, PagingStatesOfOthersAreRefused) {
   }
 }
 
+TEST_F(Execute, APagingStateIsAPlaceForOtherQueriesOfTheSameOrder) {
+  run("CREATE TABLE t (k int, kind int, c int, PRIMARY KEY (k, kind, c))");
+  for (int k = 0; k < 2; ++k)
+    for (int c = 0; c < 6; ++c) run(fmt::format("INSERT INTO t (k, kind, c) VALUES ({}, {}, {})", k, c / 2, c));
+  std::optional<Bytes> state;
+  QueryOptions options;
+  const auto after_page_of = [&](const std::string& statement, int32_t rows) {
+    const PlanPtr planned = plan(statement);
+    options.paging_state.reset();
+    options.page_size = rows;
+    Outcome outcome = execute(planned, options);
+    print(*planned, outcome, &state);
+    options.paging_state = state.value();
+    options.page_size = 100;
+  };
+  const auto rest_of = [&](const std::string& statement) {
+    const PlanPtr planned = plan(statement);
+    Outcome outcome = execute(planned, options);
+    return print(*planned, outcome);
+  };
+  after_page_of("SELECT c FROM t WHERE k = 0 ORDER BY kind", 3);
+  EXPECT_EQ(rest_of("SELECT c FROM t WHERE k = 0 AND kind = 0"), "");
+  EXPECT_EQ(rest_of("SELECT c FROM t WHERE k = 0 AND kind = 1"), "3\n");
+  EXPECT_EQ(rest_of("SELECT k, c FROM t WHERE k IN (0, 1) AND kind = 2"), "0|4\n0|5\n1|4\n1|5\n");
+  for (const char* other : {"SELECT c FROM t WHERE k = 1", "SELECT c FROM t WHERE k = 0 ORDER BY kind DESC"})
+    EXPECT_EQ(error_of(other, options).code, wire::CqlErrorCode::protocol_error) << other;
+  after_page_of("SELECT c FROM t WHERE k IN (0, 1)", 6);
+  EXPECT_EQ(rest_of("SELECT c FROM t WHERE k = 0"), "");
+  // The token of 1 is lower than that of 0.
+  after_page_of("SELECT c FROM t", 5);
+  EXPECT_EQ(rest_of("SELECT k, c FROM t WHERE token(k) <= token(1)"), "1|5\n");
+  EXPECT_EQ(rest_of("SELECT k, c FROM t WHERE token(k) > token(1) LIMIT 1"), "0|0\n");
+  EXPECT_EQ(rest_of("SELECT k, c FROM t WHERE token(k) < token(1)"), "");
+}
+
 TEST_F(Execute, PagingGoesOnWhileColumnsAreAddedAndDropped) {
   run("CREATE TABLE t (k int, c int, old int, PRIMARY KEY (k, c))");
   for (int c = 0; c < 5; ++c) run(fmt::format("INSERT INTO t (k, c, old) VALUES (1, {}, 7)", c));

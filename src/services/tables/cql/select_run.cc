@@ -170,20 +170,42 @@ Answer<void> SelectRun::prepare_reads() {
 
 Answer<void> SelectRun::resume_page() {
   auto state = PagingState::decode(*options_.paging_state);
-  if (!state || state->stage > commands_.size()) return bad_paging_state();
-  if (state->fingerprint != fingerprint()) return bad_paging_state();
-  stage_ = state->stage;
+  if (!state) return bad_paging_state();
+  const bool is_own = state->fingerprint == fingerprint();
+  if (!is_own && state->scan != scan()) return bad_paging_state();
+  TRY(stage_, is_own ? Answer<size_t>(state->stage) : stage_at(*state));
+  if (stage_ > commands_.size()) return bad_paging_state();
   next_ = std::move(state->next);
   if (stage_ < commands_.size() && !commands_[stage_].single && !next_.empty()) {
     next_.insert(0, tables::table_prefix(plan_.table->number));
     const ReadCommand& range = commands_[stage_];
-    if (next_ < range.from || next_ >= range.to) return bad_paging_state();
+    next_ = std::max(next_, range.from);
+    if (next_ >= range.to) stage_ = commands_.size();
   }
   partition_ = std::move(state->partition);
   partition_rows_ = state->partition_rows;
   partition_seen_ = state->partition_seen;
   remaining_ = std::min(remaining_, state->remaining);
   return {};
+}
+
+/// As in Cassandra, the paging state of another query is a place in the table. One of single partitions must lie in a
+/// partition that this query reads.
+Answer<size_t> SelectRun::stage_at(const PagingState& state) const {
+  if (commands_.empty()) return 0;
+  if (!commands_.front().single) return state.stage;
+  if (!state.partition) return bad_paging_state();
+  const auto read = std::ranges::find(commands_, state.partition->bytes, &ReadCommand::partition_key);
+  if (read == commands_.end()) return bad_paging_state();
+  return static_cast<size_t>(read - commands_.begin()) + (state.next.empty() ? 1 : 0);
+}
+
+/// Queries with the same value go through the same table in the same order, and count rows alike.
+uint64_t SelectRun::scan() const {
+  Bytes text = plan_.table->id;
+  const bool names_keys = plan_.where.partitions == WherePlan::Partitions::keys;
+  for (const bool flag : {names_keys, plan_.reversed, plan_.distinct, plan_.aggregated()}) text += flag ? '1' : '0';
+  return xxh3(text);
 }
 
 uint32_t SelectRun::fingerprint() const {
@@ -200,6 +222,7 @@ uint32_t SelectRun::fingerprint() const {
 Bytes SelectRun::paging_state() const {
   PagingState state;
   state.fingerprint = fingerprint();
+  state.scan = scan();
   state.stage = static_cast<uint32_t>(stage_);
   state.next = next_;
   if (stage_ < commands_.size() && !commands_[stage_].single && !next_.empty()) state.next.erase(0, 4);

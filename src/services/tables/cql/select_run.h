@@ -52,6 +52,8 @@ class SelectRun {
   bool page_full() const { return options_.page_size > 0 && emitted_ >= static_cast<uint32_t>(options_.page_size); }
   Bytes paging_state() const;
   /// Of the statement and its values: a paging state belongs to both.
+  Answer<size_t> stage_at(const PagingState& state) const;
+  uint64_t scan() const;
   uint32_t fingerprint() const;
   std::vector<std::string> warnings() const;
 

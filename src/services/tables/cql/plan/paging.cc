@@ -2,7 +2,7 @@
 
 namespace asterism::cql {
 
-// Encoding: format (u8), 8 unused bytes, the fields as varints and sized bytes, then the XXH3 of all of it (u64). The
+// Encoding: format (u8), the scan (u64), the fields as varints and sized bytes, then the XXH3 of all of it (u64). The
 // fingerprint is the upper half of the last varint. During an upgrade any node must continue any other's page.
 
 constexpr uint8_t format_version = 1;
@@ -11,7 +11,7 @@ Bytes PagingState::encode() const {
   Bytes bytes;
   ByteWriter out(bytes);
   out.u8(format_version);
-  out.u64_be(0);
+  out.u64_be(scan);
   out.varint(stage);
   out.sized(next);
   out.u8(static_cast<uint8_t>((partition ? 1 : 0) | (partition_seen ? 2 : 0)));
@@ -33,7 +33,7 @@ Result<PagingState> PagingState::decode(BytesView bytes) {
   ByteReader in(content);
   if (in.u8() != format_version) return malformed();
   PagingState state;
-  (void)in.u64_be();
+  state.scan = in.u64_be();
   state.stage = static_cast<uint32_t>(in.varint());
   state.next = Bytes(in.sized());
   const uint8_t flags = in.u8();

@@ -9,6 +9,7 @@ namespace asterism::cql {
 
 struct PagingState {
   uint32_t fingerprint = 0;  // of the query and its values
+  uint64_t scan = 0;         // SelectRun::scan(); 0 from the last release
   uint32_t stage = 0;        // which of the query's reads
   Bytes next;                // as ReadPage::next, without the table's number in ranges; empty: from the start
   std::optional<PartitionKey> partition;  // the one that was being read
