@@ -90,6 +90,11 @@ def test_mutable_files_are_a_directory_of_the_cluster(run, nodes):
     assert ipfs.call("files/ls", "/a/b", long=True)["Entries"] == [{"Name": "note", "Type": 0, "Size": 11, "Hash": note}]
     ipfs.raw("files/cp", "/a/b", "/copy")
     ipfs.raw("files/mv", "/copy", "/a")
+    ipfs.raw("files/write", "/note", parts={"": b"newer"}, create=True)
+    with pytest.raises(IpfsError, match="exists"):
+        ipfs.raw("files/mv", "/note", "/a/copy")
+    ipfs.raw("files/mv", "/note", "/a/copy/")  # only with the slash does it replace, as in Kubo
+    assert ipfs.raw("files/read", "/a/copy/note") == b"newer"
     ipfs.call("add", parts={"added": b"more"}, to_files="/a/copy/")
     assert nodes[2].cat(ipfs.call("files/stat", "/")["Hash"] + "/a/copy/added") == b"more"
     for command, arguments, why in [("mkdir", ["/x/y"], "does not exist"), ("mkdir", ["/a"], "already exists"),

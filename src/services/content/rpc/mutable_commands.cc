@@ -166,10 +166,11 @@ Task<Status> files_cp(Call& call) {
 
 Task<Status> files_mv(Call& call) {
   CO_TRY(const MutablePath from, co_await find_present(call, call.arguments[0]));
-  CO_TRY(MutablePath to, co_await find_mutable(call, call.arguments[1]));
   if (from.path == mutable_root) co_return fail(ErrorCode::invalid_argument, "cannot move root");
-  if (!to.present)
-    CO_TRY_STATUS(co_await check_parent(call, call.arguments[1] + (call.arguments[1].ends_with('/') ? "x" : "")));
+  const std::string target = call.arguments[1] + (call.arguments[1].ends_with('/') ? from.name() : "");
+  CO_TRY(MutablePath to, co_await find_mutable(call, target));
+  if (to.path == from.path) co_return Status();
+  if (!to.present) CO_TRY_STATUS(co_await check_parent(call, target));
   const bool replaces = to.present && !to.is_directory();
   if (to.is_directory()) to.path += "/" + from.name();
   co_return co_await call.store.files().rename(call.caller.file_user(), from.path, to.path, replaces);
