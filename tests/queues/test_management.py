@@ -36,6 +36,21 @@ def test_definitions_come_in_and_out_and_end_with_their_host(cluster):
     assert api(cluster, "GET", "queues", "shop").json() == []
 
 
+def test_a_protected_virtual_host_keeps_its_queues(cluster):
+    assert api(cluster, "PUT", "vhosts", "kept", body={"protected_from_deletion": True}).status_code == 201
+    assert api(cluster, "PUT", "queues", "kept", "orders", body={"durable": True}).status_code == 201
+    assert api(cluster, "PUT", "vhosts", "kept").status_code == 204  # it does not name the protection
+    assert api(cluster, "DELETE", "vhosts", "kept", node=1).status_code == 412
+    assert api(cluster, "GET", "queues", "kept", "orders").status_code == 200
+    [exported] = api(cluster, "GET", "definitions", "kept").json()["vhosts"]
+    assert api(cluster, "DELETE", "vhosts", "kept", "deletion", "protection").status_code == 204
+    assert api(cluster, "DELETE", "vhosts", "kept", node=2).status_code == 204
+    # RabbitMQ's files have it only in the metadata.
+    assert api(cluster, "POST", "definitions", body={"vhosts": [{"name": "kept", "metadata": exported["metadata"]}]}).ok
+    assert api(cluster, "DELETE", "vhosts", "kept").status_code == 412
+    assert api(cluster, "POST", "vhosts", "absent", "deletion", "protection").status_code == 404
+
+
 def test_a_file_with_a_shovel_is_refused(cluster):
     answer = api(cluster, "POST", "definitions", body={"parameters": [{"component": "shovel"}], "queues": [{"name": "unmade"}]})
     assert answer.status_code == 400 and "shovel" in answer.json()["reason"]

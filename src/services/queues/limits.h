@@ -10,6 +10,8 @@ namespace asterism::queues {
 
 /// Hold and CutRequest: a backup reads all queues as of one moment.
 inline constexpr FeatureLevel backup_cut_feature_level = 20;
+/// A virtual host can be protected from deletion.
+inline constexpr FeatureLevel protected_vhost_feature_level = 20;
 
 namespace method {
 inline constexpr uint16_t groups = 700;

@@ -170,6 +170,26 @@ Task<Status> Admin::add_vhost(Bytes name, std::optional<Bytes> default_queue_typ
   co_return co_await broker_.exchanges.change(std::move(change));
 }
 
+Status Admin::check_protection() const {
+  TRY_STATUS(check_superuser());
+  if (broker_.context.member.cluster.level() >= protected_vhost_feature_level) return {};
+  return fail(ErrorCode::unsupported, "protected_from_deletion needs feature level {}: upgrade all nodes",
+              protected_vhost_feature_level);
+}
+
+Task<Status> Admin::protect_vhost(Bytes name, bool is_protected) {
+  CO_TRY_STATUS(check_superuser());
+  CO_TRY_STATUS(co_await refresh(""));
+  CO_TRY(const VirtualHost* host, topology().vhost(name));
+  if (host->is_protected == is_protected) co_return Status();
+  (void)co_await broker_.context.member.wait_for_level(protected_vhost_feature_level);
+  CO_TRY_STATUS(check_protection());
+  proto::TopologyChange change;
+  change.set_vhost(std::move(name));
+  change.set_set_protected(is_protected);
+  co_return co_await broker_.exchanges.change(std::move(change));
+}
+
 Task<Status> Admin::delete_queues(Bytes vhost) {
   CO_TRY(const auto all, co_await queues(vhost));
   Session session = session_in(vhost);
@@ -182,11 +202,11 @@ Task<Status> Admin::delete_queues(Bytes vhost) {
 Task<Status> Admin::delete_vhost(Bytes name) {
   CO_TRY_STATUS(check_superuser());
   CO_TRY_STATUS(co_await refresh(""));
-  CO_TRY_STATUS(topology().vhost(name));
-  CO_TRY_STATUS(co_await delete_queues(name));
   proto::TopologyChange change;
   change.set_vhost(name);
   change.set_delete_vhost(true);
+  CO_TRY_STATUS(topology().needs(change));
+  CO_TRY_STATUS(co_await delete_queues(name));
   CO_TRY_STATUS(co_await broker_.exchanges.change(std::move(change)));
   co_return co_await delete_queues(std::move(name));
 }
@@ -370,8 +390,7 @@ Task<Result<json::object>> Admin::definitions(Bytes vhost) {
   json::array hosts, lasting, own_exchanges, its_bindings;
   std::set<Bytes> exclusive;
   for (const auto& [name, host] : topology().vhosts())
-    if ((vhost.empty() || vhost == name) && may_see(queue_resources, name, ""))
-      hosts.push_back(vhost_json(name, host.default_queue_type));
+    if ((vhost.empty() || vhost == name) && may_see(queue_resources, name, "")) hosts.push_back(vhost_json(name, host));
   for (const proto::QueueInfo& each : all) {
     if (each.is_down())
       CO_TRY_STATUS(co_await queue(each.definition().queue().vhost(), each.definition().queue().name()));

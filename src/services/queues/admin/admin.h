@@ -53,6 +53,10 @@ class Admin {
   Status check_new_vhost(BytesView name) const;
   /// It may exist. Without `default_queue_type` it keeps the one that it has.
   Task<Status> add_vhost(Bytes name, std::optional<Bytes> default_queue_type = {});
+  /// A protected virtual host cannot be deleted.
+  Task<Status> protect_vhost(Bytes name, bool is_protected);
+  /// Errors: unauthorized; unsupported while nodes of the last release are members.
+  Status check_protection() const;
   Task<Status> delete_vhost(Bytes name);
   Task<Status> declare_queue(Bytes vhost, Bytes name, const json::object& body);
   Task<Status> declare_exchange(Bytes vhost, Bytes name, const json::object& body);

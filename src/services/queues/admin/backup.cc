@@ -216,6 +216,7 @@ std::vector<Bytes> QueueBackup::encode_topology(const std::set<Bytes>& saved_que
     proto::VhostSnapshot snapshot;
     snapshot.set_name(name);
     snapshot.set_default_queue_type(host.default_queue_type);
+    snapshot.set_is_protected(host.is_protected);
     for (const auto& [each, exchange] : host.exchanges) *snapshot.add_exchanges() = exchange.definition;
     for (const Binding& binding : host.bindings)
       if (binding.to_exchange || saved_queues.contains(key::name(queue_name(name, binding.destination))))
@@ -419,6 +420,7 @@ Task<Status> QueueBackup::restore_vhost(proto::VhostSnapshot saved, bool replace
   const bool sets_type = replace || !saved.default_queue_type().empty();
   CO_TRY_STATUS(
       co_await admin_.add_vhost(saved.name(), sets_type ? std::optional(saved.default_queue_type()) : std::nullopt));
+  if (saved.is_protected()) CO_TRY_STATUS(co_await admin_.protect_vhost(saved.name(), true));
   Session session = admin_.session_in(saved.name());
   for (const proto::Exchange& exchange : saved.exchanges()) {
     if (exchange.name().empty() || exchange.name().starts_with("amq.")) continue;

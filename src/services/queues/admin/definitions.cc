@@ -161,7 +161,19 @@ class ImportPlanner {
       step.undo.set_delete_vhost(true);
       TRY_STATUS(add_step(std::move(step), plan.before_queues));
     }
-    return set_default_queue_type(item);
+    TRY_STATUS(set_default_queue_type(item));
+    return set_protection(item);
+  }
+
+  Status set_protection(const json::object& item) {
+    TRY(const std::optional<bool> protects, protection_in(item));
+    TRY(const VirtualHost* host, trial_.vhost(vhost_));
+    if (!protects || *protects == host->is_protected) return {};
+    TRY_STATUS(admin_.check_protection());
+    TopologyStep step;
+    step.change.set_set_protected(*protects);
+    step.undo.set_set_protected(host->is_protected);
+    return add_step(std::move(step), plan.before_queues);
   }
 
   Status set_default_queue_type(const json::object& item) {

@@ -109,13 +109,24 @@ json::object queue_json(const proto::QueueInfo& queue, bool with_state) {
 }
 
 /// Releases of RabbitMQ differ in where they read the type.
-json::object vhost_json(BytesView name, BytesView default_queue_type) {
-  json::object object;
+json::object vhost_json(BytesView name, const VirtualHost& host) {
+  json::object settings;
+  if (!host.default_queue_type.empty()) settings["default_queue_type"] = host.default_queue_type;
+  if (host.is_protected) settings["protected_from_deletion"] = true;
+  json::object object = settings;
   object["name"] = name;
-  if (default_queue_type.empty()) return object;
-  object["default_queue_type"] = default_queue_type;
-  object["metadata"].emplace_object()["default_queue_type"] = default_queue_type;
+  if (!settings.empty()) object["metadata"] = std::move(settings);
   return object;
+}
+
+Result<std::optional<bool>> protection_in(const json::object& vhost) {
+  const json::value* metadata = vhost.if_contains("metadata");
+  const json::value* wanted = vhost.if_contains("protected_from_deletion");
+  if (wanted == nullptr && metadata != nullptr && metadata->is_object())
+    wanted = metadata->get_object().if_contains("protected_from_deletion");
+  if (wanted == nullptr || wanted->is_null()) return std::nullopt;
+  if (!wanted->is_bool()) return fail(ErrorCode::invalid_argument, "'protected_from_deletion' must be true or false");
+  return wanted->get_bool();
 }
 
 Result<std::optional<Bytes>> default_queue_type_in(const json::object& vhost) {

@@ -5,6 +5,7 @@
 
 #include "services/queues/message/message.h"
 #include "services/queues/queue.pb.h"
+#include "services/queues/routing/topology.h"
 
 namespace asterism::queues {
 
@@ -15,7 +16,9 @@ namespace json = boost::json;
 json::object table_json(const FieldTable& table);
 /// With `with_state`, also the numbers of messages and consumers.
 json::object queue_json(const proto::QueueInfo& queue, bool with_state);
-json::object vhost_json(BytesView name, BytesView default_queue_type);
+json::object vhost_json(BytesView name, const VirtualHost& host);
+/// None if the virtual host's JSON does not say whether it is protected from deletion.
+Result<std::optional<bool>> protection_in(const json::object& vhost);
 /// Of a virtual host's JSON; empty for classic, and none if it names no type. Errors: invalid_argument.
 Result<std::optional<Bytes>> default_queue_type_in(const json::object& vhost);
 json::object exchange_json(BytesView vhost, const proto::Exchange& exchange);

@@ -319,27 +319,38 @@ class ManagementCall {
       json::array all;
       for (const auto& [name, host] : admin_.topology().vhosts())
         if (name == Topology::default_vhost || admin_.may_see(queue_resources, name, ""))
-          all.push_back(vhost_json(name, host.default_queue_type));
+          all.push_back(vhost_json(name, host));
       co_return with_list(std::move(all));
     }
     if (is(get, {"vhosts", "*"})) {
       CO_TRY(const VirtualHost* host, admin_.topology().vhost(vhost()));
-      co_return with_json(vhost_json(vhost(), host->default_queue_type));
+      co_return with_json(vhost_json(vhost(), *host));
     }
     if (is(put, {"vhosts", "*"})) {
       const int status = admin_.topology().vhost(vhost()) ? 204 : 201;
       CO_TRY(const std::optional<Bytes> type, default_queue_type_in(body_));
-      if (const json::value* wanted = body_.if_contains("protected_from_deletion");
-          wanted != nullptr && *wanted == true)
-        broker_.warn_once("a virtual host's protected_from_deletion has no effect");
+      CO_TRY(const std::optional<bool> protects, protection_in(body_));
       AuditedAct act = admin_.audit("ADD VHOST " + vhost());
       CO_TRY_STATUS(act.end(co_await admin_.add_vhost(vhost(), type)));
+      if (protects) CO_TRY_STATUS(co_await protect_vhost(*protects));
       co_return without_body(status);
+    }
+    if (is(post, {"vhosts", "*", "deletion", "protection"}) || is(delete_, {"vhosts", "*", "deletion", "protection"})) {
+      CO_TRY_STATUS(co_await protect_vhost(request_.method == post));
+      co_return without_body(204);
     }
     if (!is(delete_, {"vhosts", "*"})) co_return unknown();
     AuditedAct act = admin_.audit("DELETE VHOST " + vhost());
-    CO_TRY_STATUS(act.end(co_await admin_.delete_vhost(vhost())));
-    co_return without_body(204);
+    const Status deleted = act.end(co_await admin_.delete_vhost(vhost()));
+    if (deleted) co_return without_body(204);
+    HttpResponse refusal = management_error(deleted.error());
+    if (deleted.error().code == ErrorCode::invalid_argument) refusal.status = 412;  // it is protected
+    co_return refusal;
+  }
+
+  Task<Status> protect_vhost(bool protects) {
+    AuditedAct act = admin_.audit((protects ? "PROTECT VHOST " : "UNPROTECT VHOST ") + vhost());
+    co_return act.end(co_await admin_.protect_vhost(vhost(), protects));
   }
 
   Answer serve_policies() {

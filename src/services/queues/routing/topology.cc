@@ -282,7 +282,11 @@ Result<bool> Topology::needs(const proto::TopologyChange& change) const {
   TRY(const VirtualHost* host, vhost(change.vhost()));
   switch (change.kind_case()) {
     case Change::kDeleteVhost:
-      return true;
+      if (!host->is_protected) return true;
+      return fail(ErrorCode::invalid_argument,
+                  "Refusing to delete virtual host '{}' because it is protected from deletion", change.vhost());
+    case Change::kSetProtected:
+      return host->is_protected != change.set_protected();
     case Change::kDeclare:
       return needs_exchange(change.vhost(), *host, change.declare());
     case Change::kDeleteExchange: {
@@ -330,6 +334,7 @@ Result<Bytes> Topology::apply(uint64_t index, BytesView command) {
   if (change.has_delete_policy()) remove_policy(change.vhost(), change.delete_policy());
   if (change.has_set_patterns()) set_patterns(host, change.set_patterns());
   if (change.has_set_default_queue_type()) host.default_queue_type = change.set_default_queue_type();
+  if (change.has_set_protected()) host.is_protected = change.set_protected();
   if (change.has_delete_vhost()) remove_vhost(change.vhost());
   return Bytes();
 }
@@ -466,6 +471,7 @@ Bytes Topology::snapshot() const {
     proto::VhostSnapshot& saved = *all.add_vhosts();
     saved.set_name(name);
     saved.set_default_queue_type(host.default_queue_type);
+    saved.set_is_protected(host.is_protected);
     for (const auto& [each, exchange] : host.exchanges) *saved.add_exchanges() = exchange.definition;
     for (const Binding& binding : host.bindings) *saved.add_bindings() = binding.to_proto();
     for (const auto& [each, queue] : host.local_queues) *saved.add_local_queues() = queue;
@@ -485,6 +491,7 @@ Status Topology::restore(BytesView snapshot) {
   for (const proto::VhostSnapshot& saved : all.vhosts()) {
     VirtualHost& host = vhosts_[saved.name()];
     host.default_queue_type = saved.default_queue_type();
+    host.is_protected = saved.is_protected();
     for (const proto::Exchange& exchange : saved.exchanges()) add_exchange(host, exchange);
     for (const proto::Binding& binding : saved.bindings()) add_binding(host, Binding::from(binding));
     for (const proto::LocalQueue& queue : saved.local_queues()) add_local_queue(host, queue, queue.id());

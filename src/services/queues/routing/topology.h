@@ -66,7 +66,8 @@ struct VirtualHost {
   std::map<Bytes, proto::LocalQueue, std::less<>> local_queues;
   std::map<Bytes, NamedPolicy, std::less<>> policies;
   std::map<Bytes, RolePatterns, std::less<>> role_patterns;
-  Bytes default_queue_type;  // empty for classic
+  Bytes default_queue_type;   // empty for classic
+  bool is_protected = false;  // from deletion
 };
 
 class Topology final : public MetadataSection {
