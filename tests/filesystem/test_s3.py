@@ -248,6 +248,26 @@ def test_a_lifecycle_rule_expires_objects(cluster, nodes, bucket):
     assert any(f"a lifecycle rule of bucket {bucket} has removed" in cluster.log(node) for node in range(3))
 
 
+def test_a_lifecycle_configuration_is_read_back_as_terraform_expects(nodes, bucket):
+    rules = {"Rules": [{"ID": "month", "Status": "Enabled", "Filter": {"Prefix": ""}, "Expiration": {"Days": 30}}]}
+    name, sent = "x-amz-transition-default-minimum-object-size", {}
+
+    def add_header(request, **_):  # Debian's botocore has no parameter for it
+        for header, value in sent.items():
+            request.headers[header] = value
+
+    nodes[0].meta.events.register("before-sign.s3.PutBucketLifecycleConfiguration", add_header)
+    for size in None, "varies_by_storage_class", "all_storage_classes_128K":
+        sent.update({name: size} if size else {})
+        put = nodes[0].put_bucket_lifecycle_configuration(Bucket=bucket, LifecycleConfiguration=rules)
+        got = nodes[1].get_bucket_lifecycle_configuration(Bucket=bucket)
+        assert got["Rules"] == rules["Rules"]
+        assert {each["ResponseMetadata"]["HTTPHeaders"][name] for each in (put, got)} == {size or "all_storage_classes_128K"}
+    sent[name] = "small"
+    assert code_of(nodes[0].put_bucket_lifecycle_configuration, Bucket=bucket, LifecycleConfiguration=rules) == "InvalidArgument"
+    sent.clear()
+
+
 @long
 def test_a_backup_goes_into_another_cluster_and_keeps_what_s3_knows(cluster, nodes, bucket, tmp_path, monkeypatch):
     def known(s3):

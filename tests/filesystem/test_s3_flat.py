@@ -313,6 +313,34 @@ def test_every_acknowledged_change_reaches_its_topic_although_nodes_die(cluster,
 
 
 @pytest.mark.needs("queues")
+def test_events_have_the_filters_and_fields_of_their_originals(cluster, nodes, name):
+    s3, queue = nodes[0], aws.Queue(aws.client("sqs", cluster, 0), name)
+    shop.run(cluster, "topic", "create", name, "--partitions", 1)
+    s3.create_bucket(Bucket=name)
+    s3.put_bucket_notification_configuration(Bucket=name, NotificationConfiguration={"QueueConfigurations": [
+        {"QueueArn": arn, "Events": ["s3:ObjectCreated:*"],
+         "Filter": {"Key": {"FilterRules": [{"Name": "prefix", "Value": start}]}}}
+        for arn, start in [(f"arn:aws:sqs:us-east-1:000000000000:{name}", "my+day%3D"),
+                           (f"arn:minio:sqs::{name}:kafka", "my+")]]})
+    described = {"Bucket": name, "Key": "my+day%3D", "ContentType": "image/png", "Metadata": {"album-name": "7"}}
+    s3.put_object(**described)
+    upload = {"Bucket": name, "Key": described["Key"], "UploadId": s3.create_multipart_upload(**described)["UploadId"]}
+    part = {"PartNumber": 1, "ETag": s3.upload_part(**upload, PartNumber=1, Body=b"x")["ETag"]}
+    s3.complete_multipart_upload(**upload, MultipartUpload={"Parts": [part]})
+    request_id = s3.put_object(Bucket=name, Key="my day=1")["ResponseMetadata"]["RequestId"]
+
+    [record] = json.loads(wait_until(queue.bodies, 30, "the event in the queue")[0])["Records"]
+    assert record["s3"]["object"]["key"] == "my+day%3D1"
+    assert record["responseElements"] == {"x-amz-request-id": request_id, "x-amz-id-2": request_id}
+    assert record["requestParameters"]["sourceIPAddress"].startswith("127.")
+    wait_until(lambda: "CompleteMultipartUpload" in shop.run(cluster, "consume", name), 30, "the events in the topic")
+    for line in shop.run(cluster, "consume", name).splitlines():
+        told = json.loads(line)["Records"][0]["s3"]["object"]
+        assert told["contentType"] == "image/png"
+        assert told["userMetadata"] == {"X-Amz-Meta-Album-Name": "7", "content-type": "image/png"}
+
+
+@pytest.mark.needs("queues")
 def test_every_acknowledged_change_reaches_a_queue_and_a_topic_of_sns_although_a_node_dies(cluster, name):
     s3, sqs, sns = Endpoint(cluster, 2).boto(attempts=10), aws.client("sqs", cluster, 2), aws.client("sns", cluster, 2)
     direct, subscribed = aws.Queue(sqs, name), aws.Queue(sqs, name + "-s")

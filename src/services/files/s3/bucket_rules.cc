@@ -170,15 +170,17 @@ bool LifecycleRule::has_tags(const Pairs& of_object) const {
   return std::ranges::all_of(tags, [&](const auto& tag) { return std::ranges::count(of_object, tag) > 0; });
 }
 
+WallTime aged_before(WallTime now, Duration age) { return {now.us - now.us % (24h / 1us) - age / 1us}; }
+
 std::optional<WallTime> LifecycleRule::expired_before(WallTime now) const {
-  if (age) return WallTime{now.us - *age / 1us};
+  if (age) return aged_before(now, *age);
   return date && *date <= now ? std::optional(now) : std::nullopt;
 }
 
 bool VersionExpiry::is_expired(const Version& version) {
   const WallTime replaced_at = std::exchange(replaced_at_, version.modified);
   const auto is_older = [this](WallTime time, std::optional<Duration> age) {
-    return age && time.us < now_.us - *age / 1us;
+    return age && time < aged_before(now_, *age);
   };
   if (!version.is_latest) {
     const bool is_kept = newer_noncurrent_++ < rule_.noncurrent_kept;

@@ -21,6 +21,9 @@ class CorsRules {
   XmlElement rules_;
 };
 
+/// What began before the returned time has reached the age. As at AWS, that happens only at midnight UTC.
+WallTime aged_before(WallTime now, Duration age);
+
 struct LifecycleRule {
   static constexpr std::string_view root = "LifecycleConfiguration";
 

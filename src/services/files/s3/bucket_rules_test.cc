@@ -57,6 +57,17 @@ TEST(S3Lifecycle, WhatARuleCannotDoIsRefused) {
   EXPECT_FALSE(LifecycleRule::check(lifecycle("<Expiration><Days>0</Days></Expiration>")));
 }
 
+TEST(S3Lifecycle, ObjectsAndVersionsExpireAtTheMidnightAfterTheirDays) {
+  const LifecycleRule rule{.age = 24h, .noncurrent_age = 24h};
+  const WallTime written{day(10).us + 1h / 1us};
+  for (const WallTime now : {WallTime{day(12).us - 1}, day(12)}) {
+    EXPECT_EQ(written < rule.expired_before(now), now == day(12));
+    VersionExpiry expiry(rule, now);
+    EXPECT_FALSE(expiry.is_expired({.modified = written, .is_latest = true}));
+    EXPECT_EQ(expiry.is_expired({.modified = day(1)}), now == day(12));
+  }
+}
+
 TEST(S3Lifecycle, AVersionAgesFromWhenTheNextOneCame) {
   const LifecycleRule rule{.noncurrent_age = 10 * 24h};
   VersionExpiry expiry(rule, day(100));

@@ -108,9 +108,31 @@ Task<Checked<Bytes>> prepare_policy(BytesView text, Call& call) {
                                         member.cluster.level() < ownership_feature_level ? 2 : 3);
 }
 
-Task<Checked<Bytes>> prepare_lifecycle(BytesView text, Call&) {
+// It concerns only transitions, which are refused. Terraform waits until it reads the value back.
+constexpr std::string_view transition_size_header = "x-amz-transition-default-minimum-object-size";
+constexpr std::string_view usual_transition_size = "all_storage_classes_128K";
+constexpr std::string_view varying_transition_size = "varies_by_storage_class";
+/// Ends a stored lifecycle document that has the second value.
+constexpr std::string_view varying_mark = "<!--varies_by_storage_class-->";
+
+Task<Checked<Bytes>> prepare_lifecycle(BytesView text, Call& call) {
   CO_TRY_STATUS(LifecycleRule::check(text));
-  co_return without_spaces(text, LifecycleRule::root);
+  const std::string_view size = call.request.header(transition_size_header);
+  const bool varies = size == varying_transition_size;
+  if (!size.empty() && !varies && size != usual_transition_size)
+    co_return invalid_argument(
+        fmt::format("{} is {} or {}.", transition_size_header, usual_transition_size, varying_transition_size));
+  CO_TRY(Bytes document, Checked<Bytes>(without_spaces(text, LifecycleRule::root)));
+  call.common_headers.emplace_back(transition_size_header, varies ? size : usual_transition_size);
+  co_return varies ? document.append(varying_mark) : document;
+}
+
+HttpResponse lifecycle_response(Bytes stored) {
+  const bool varies = stored.ends_with(varying_mark);
+  if (varies) stored.resize(stored.size() - varying_mark.size());
+  HttpResponse response = xml_response(std::move(stored));
+  response.headers.emplace_back(transition_size_header, varies ? varying_transition_size : usual_transition_size);
+  return response;
 }
 
 Task<Checked<Bytes>> prepare_notifications(BytesView text, Call& call) {
@@ -205,6 +227,7 @@ Task<Response> get_configuration(Call& call) {
     co_return xml_response(XmlWriter(NotificationRule::root).finish());
   CO_TRY_STATUS(call.check_owner());
   if (stored.empty()) co_return fault(404, which.missing_code, "The bucket has no such configuration.");
+  if (which.parameter == "lifecycle") co_return lifecycle_response(stored);
   co_return which.parameter == "policy" ? HttpResponse::json(200, Bytes(policy::Policy::document_of(stored)))
                                         : xml_response(stored);
 }

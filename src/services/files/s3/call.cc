@@ -150,6 +150,8 @@ void Call::set_event(ObjectStep& step, std::string_view name) const {
   flat::ObjectEvent& event = *step.add_events();
   event.set_name(std::string(name));
   event.set_user(requester.name);
+  event.set_client(request.http().from.host);
+  if (const std::string* id = find_pair(common_headers, "x-amz-request-id")) event.set_request_id(*id);
 }
 
 void Call::set_condition(ObjectStep& step) const {

@@ -122,7 +122,8 @@ Task<Done> Expiry::apply_rules(std::string name) {
     const WallTime now = context_.clock.wall_now();
     if (const auto before = rule.expired_before(now)) CO_TRY_STATUS(co_await expire_objects(bucket, rule, *before));
     if (bucket.has_versions()) CO_TRY_STATUS(co_await expire_versions(bucket, rule, now));
-    if (rule.upload_age) CO_TRY_STATUS(co_await expire_uploads(bucket, rule.prefix, {now.us - *rule.upload_age / 1us}));
+    if (rule.upload_age)
+      CO_TRY_STATUS(co_await expire_uploads(bucket, rule.prefix, aged_before(now, *rule.upload_age)));
   }
   co_return Done();
 }

@@ -3,9 +3,10 @@
 #include <boost/json.hpp>
 
 #include "engine/base/ascii.h"
+#include "engine/base/utf8.h"
 #include "front/http/aws_signature.h"
 #include "services/files/policy/pattern.h"
-#include "services/files/s3/request.h"
+#include "services/files/s3/description.h"
 
 namespace asterism::s3 {
 
@@ -50,7 +51,24 @@ Checked<NotificationRule> read_notification_rule(const XmlElement& element) {
   }
   if (rule.events.empty()) return malformed_xml("Event is missing");
   for (const XmlElement& filter : element.all("Filter")) TRY_STATUS(read_key_filter(filter, rule));
+  // AWS takes the filters URL-encoded, and MinIO as they are.
+  if (NotificationRule::is_of_aws(rule.topic))
+    for (std::string* part : {&rule.prefix, &rule.suffix}) *part = percent_decode(*part, true).value_or(*part);
   return rule;
+}
+
+/// MinIO spells the names of a user's metadata as Go does: X-Amz-Meta-Album.
+void add_metadata(const Pairs& headers, boost::json::object& described) {
+  const std::string* type = find_pair(headers, "content-type");
+  boost::json::object metadata;
+  for (auto [name, value] : headers) {
+    if (name.starts_with("x-amz-meta-"))
+      for (size_t i = 0; i < name.size(); ++i)
+        if (i == 0 || name[i - 1] == '-') name[i] = to_upper(name[i]);
+    metadata[to_utf8(name)] = to_utf8(value);
+  }
+  described["contentType"] = metadata["content-type"] = type != nullptr ? to_utf8(*type) : "binary/octet-stream";
+  described["userMetadata"] = std::move(metadata);
 }
 
 }  // namespace
@@ -75,13 +93,14 @@ bool NotificationRule::covers(std::string_view event, std::string_view key) cons
 std::string message_of(const files::proto::ObjectEvent& event) {
   using boost::json::object;
   const files::proto::ObjectAnswer& version = event.version();
-  const bool is_for_aws = event.topic().contains(':');
+  const bool is_for_aws = NotificationRule::is_of_aws(event.topic());
   std::string key = percent_encode(event.key(), is_for_aws ? "/ " : " ");
   std::ranges::replace(key, ' ', '+');
   object described{{"key", key}, {"sequencer", fmt::format("{:016X}", event.sequence())}};
   if (event.name().starts_with("s3:ObjectCreated:")) {
     described["size"] = version.bytes();
     described["eTag"] = version.etag();
+    if (!is_for_aws) add_metadata(decode_pairs(event.headers()), described);
   }
   if (!version.is_null()) described["versionId"] = version_text(version.number());
   const object bucket{{"name", event.bucket_name()},
@@ -94,8 +113,8 @@ std::string message_of(const files::proto::ObjectEvent& event) {
       {"eventTime", iso_time({event.time_us()}, true)},
       {"eventName", is_for_aws ? event.name().substr(event.name().find(':') + 1) : event.name()},
       {"userIdentity", object{{"principalId", event.user()}}},
-      {"requestParameters", object{{"sourceIPAddress", ""}}},
-      {"responseElements", object{}},
+      {"requestParameters", object{{"sourceIPAddress", event.client().empty() ? "0.0.0.0" : event.client()}}},
+      {"responseElements", object{{"x-amz-request-id", event.request_id()}, {"x-amz-id-2", event.request_id()}}},
       {"s3",
        object{
            {"s3SchemaVersion", "1.0"}, {"configurationId", event.rule()}, {"bucket", bucket}, {"object", described}}}};

@@ -12,6 +12,7 @@ struct NotificationRule {
 
   /// No topic of the log has a colon in its name.
   static constexpr std::string_view sqs_prefix = "sqs:", sns_prefix = "sns:";
+  static bool is_of_aws(std::string_view topic) { return topic.contains(':'); }
 
   std::string id{};
   std::string topic{};  // a topic of the log; or, after its prefix, an SQS queue or an SNS topic

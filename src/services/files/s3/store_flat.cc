@@ -44,6 +44,8 @@ void address_events(const AccessState& access, const Bucket& bucket, ObjectStep&
       event.set_is_of_new_marker(name == event_name::mark);
       event.set_topic(rule.topic);
       event.set_rule(rule.id);
+      if (step.has_put() && !NotificationRule::is_of_aws(rule.topic))
+        event.set_headers(Bytes(attribute_of(from_proto(step.put().attributes()), object_attribute::headers)));
       event.set_bucket_name(bucket.path.substr(bucket.path.rfind('/') + 1));
       event.set_writer(writer_of_notifications(access, bucket));
     }
