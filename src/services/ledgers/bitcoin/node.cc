@@ -6,6 +6,8 @@ namespace asterism::bitcoin {
 
 Result<ledgers::PeerConversation*> BitcoinNode::open_chain(DurableMap& map) {
   TRY(chain_, Blockchain::open(map, parts_.clock, parts_.defects));
+  wallets_ = std::make_unique<Wallets>(map, *chain_);
+  wallets_->watch(*chain_);
   peers_ = std::make_unique<Peers>(*chain_, parts_.clock, parts_.random.next(),
                                    [this](Peers::Id id) { connections().wake(id); });
   return peers_.get();

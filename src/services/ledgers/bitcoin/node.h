@@ -3,11 +3,12 @@
 
 #include "engine/base/metrics.h"
 #include "services/ledgers/bitcoin/peers.h"
+#include "services/ledgers/bitcoin/wallet.h"
 #include "services/ledgers/peer_node.h"
 
 namespace asterism::bitcoin {
 
-/// The chain and the peers exist once open() has completed.
+/// The chain, the wallets and the peers exist once open() has completed.
 class BitcoinNode final : public ledgers::PeerNode {
  public:
   explicit BitcoinNode(Parts parts) : PeerNode(std::move(parts), "ledgers/bitcoin") {}
@@ -16,6 +17,7 @@ class BitcoinNode final : public ledgers::PeerNode {
   void report(MetricsPage& page) const;
 
   Blockchain& chain() { return *chain_; }
+  Wallets& wallets() { return *wallets_; }
   const Peers& peers() const { return *peers_; }
   void ping_peers() { peers_->ping_all(); }
   Instant now() const { return parts_.clock.now(); }
@@ -30,6 +32,7 @@ class BitcoinNode final : public ledgers::PeerNode {
 
   const Instant started_ = parts_.clock.now();
   std::unique_ptr<Blockchain> chain_;
+  std::unique_ptr<Wallets> wallets_;
   std::unique_ptr<Peers> peers_;
 };
 

@@ -1,5 +1,7 @@
 #include "services/ledgers/bitcoin/wallet.h"
 
+#include <ranges>
+
 #include "engine/base/hash.h"
 #include "services/ledgers/bitcoin/address.h"
 #include "services/ledgers/bitcoin/output_form.h"
@@ -11,7 +13,7 @@ namespace {
 // In the map, beside those of the chain: this, the wallet's name, a zero, and one of the kinds below with a number.
 constexpr char wallet_kind = 'w';
 constexpr char seed_kind = 's', key_kind = 'k', import_kind = 'i', range_kind = 'r', label_kind = 'l', note_kind = 'n';
-constexpr char birth_kind = 'b', ahead_kind = 'a', conflicted_kind = 'c';
+constexpr char birth_kind = 'b', ahead_kind = 'a', departed_kind = 'c';
 
 constexpr std::string_view address_type_names[] = {"legacy", "p2sh-segwit", "bech32", "bech32m"};
 
@@ -329,9 +331,27 @@ void Wallet::forget_history() {
   spenders_.clear();
 }
 
+Status Wallet::remember(const Transaction& transaction, uint64_t time_s) {
+  std::optional<Event> event = event_of(transaction);
+  if (!event) return {};
+  const Hash id = txid(transaction);
+  if (chain_.store().block_of(id)) return {};
+  event->time_s = time_s;
+  TRY_STATUS(store_departed(id, *event));
+  if (at_ != nullptr && !events_.contains(id)) add_event(id, std::move(*event));
+  return {};
+}
+
+Status Wallet::store_departed(const Hash& id, const Event& event) {
+  Bytes record;
+  ByteWriter(record).u64_be(event.time_s);
+  ByteWriter(record).u64_be(static_cast<uint64_t>(event.spent));
+  return put(key(departed_kind).append(id.view()), record + encode_transaction(event.transaction));
+}
+
 /// No block of the chain has them, so follow() would not find them again. It does find their conflicts.
-void Wallet::load_conflicted() {
-  (void)map_.scan(key(conflicted_kind), key(conflicted_kind, 1), [&](BytesView, BytesView value) {
+void Wallet::load_departed() {
+  (void)map_.scan(key(departed_kind), key(departed_kind, 1), [&](BytesView, BytesView value) {
     ByteReader record(value);
     Event event;
     event.time_s = record.u64_be();
@@ -365,7 +385,7 @@ Result<bool> Wallet::follow(size_t blocks_max) {
   const BlockNode& tip = chain_.tip();
   if (at_ == nullptr) {
     at_ = birth_block();
-    load_conflicted();
+    load_departed();
   }
   const auto steps = Blockchain::Tree::steps_between(at_, &tip);
   for (const BlockNode* node : steps.disconnect) {
@@ -462,10 +482,7 @@ Status Wallet::mark_conflicted(std::set<Hash> transactions, uint64_t height) {
     Event& event = events_.at(id);
     if (event.conflict_height != 0) continue;  // an earlier block counts
     event.conflict_height = height;
-    Bytes record;
-    ByteWriter(record).u64_be(event.time_s);
-    ByteWriter(record).u64_be(static_cast<uint64_t>(event.spent));
-    TRY_STATUS(put(key(conflicted_kind).append(id.view()), record + encode_transaction(event.transaction)));
+    TRY_STATUS(store_departed(id, event));
     for (auto at = spenders_.lower_bound({id, 0}); at != spenders_.end() && at->first.transaction == id; ++at)
       transactions.insert(at->second.begin(), at->second.end());
   }
@@ -526,6 +543,23 @@ Wallet::Note Wallet::note(const Hash& transaction) const {
 
 Wallets::Wallets(OrderedMap& map, const Blockchain& chain) : map_(map), chain_(chain) {
   for (const std::string& name : stored()) loaded_.emplace(name, std::make_unique<Wallet>(name, map_, chain_));
+}
+
+/// A failed write is not reported here: the map stays failed, and every call of the node says so.
+void Wallets::watch(Blockchain& chain) {
+  const auto tell = [this](const Transaction& transaction, uint64_t time_s) {
+    for (const auto& [_, wallet] : loaded_) (void)wallet->remember(transaction, time_s);
+  };
+  chain.on_pool([tell](const PoolEntry& entry, bool came) {
+    if (!came) tell(entry.transaction, entry.time_s);
+  });
+  chain.on_steps([this, tell](const Blockchain::Steps& steps) {
+    if (loaded_.empty()) return;
+    for (const BlockNode* node : steps.disconnect)
+      if (const auto block = chain_.store().block(node->id))
+        for (const Transaction& each : (*block)->transactions | std::views::drop(1))
+          tell(each, (*block)->header.time_s);
+  });
 }
 
 std::vector<std::string> Wallets::stored() const {

@@ -22,7 +22,8 @@ std::optional<AddressType> parse_address_type(std::string_view name);
 /// random than Random is.
 ///
 /// The wallet learns of the chain when it is asked to follow it; its outputs are those as of then. Only keys, labels
-/// and conflicted transactions are stored: the rest of the history is read from the chain again. Used by one core.
+/// and transactions that have left the chain or the pool are stored: the rest of the history is read from the chain
+/// again. Used by one core.
 class Wallet {
  public:
   /// Keys that its imported descriptors may have in all, at all their indexes.
@@ -105,6 +106,9 @@ class Wallet {
   /// Reads up to `blocks_max` blocks that it does not know; true when it knows all, and the pool.
   Result<bool> follow(size_t blocks_max);
 
+  /// Stores a transaction that has left the chain or the pool, if it concerns the wallet: follow() cannot find it.
+  Status remember(const Transaction& transaction, uint64_t time_s);
+
   /// Unspent, also by what is in the pool; coinbases that are too young among them.
   std::vector<Coin> coins() const;
   bool is_mature(const Coin& owned) const;
@@ -178,7 +182,8 @@ class Wallet {
   Status read_pool();
   void add_event(const Hash& id, Event event);
   Status mark_conflicted(std::set<Hash> transactions, uint64_t height);
-  void load_conflicted();
+  Status store_departed(const Hash& id, const Event& event);
+  void load_departed();
   Hash private_key(uint32_t number) const;
   std::vector<Coin> candidates(const Transaction& transaction, const Funding& funding) const;
   size_t input_size(const Output& spent) const;
@@ -217,6 +222,10 @@ class Wallets {
 
   /// What is passed outlives this.
   Wallets(OrderedMap& map, const Blockchain& chain);
+
+  /// Tells the loaded wallets of transactions that leave this chain or its pool. The chain must not change after this
+  /// object has ended.
+  void watch(Blockchain& chain);
 
   /// Errors: already_exists, overloaded, invalid_argument, what the disk says.
   Result<Wallet*> create(const std::string& name, Random& random, Wallet::Keys keys = Wallet::Keys::own);

@@ -93,6 +93,31 @@ TEST_F(WalletTest, FollowsReorganisations) {
   EXPECT_EQ(spendable(wallet), after);
 }
 
+TEST_F(WalletTest, KeepsPaymentsThatCameAndWentBetweenTwoCalls) {
+  wallets.watch(*chain);
+  const Owner payer(1);
+  mine(*chain, payer, 103);
+  const Bytes shop = script(wallet);
+  ASSERT_EQ(spendable(wallet), 0);
+  const auto pay = [&](uint64_t height, const Bytes& to, int64_t coins) {
+    return payer.spend(*chain, height, {{coins * coin, to}}, 1);
+  };
+  const Transaction replaced = pay(1, shop, 49), undone = pay(2, shop, 49), theft = pay(2, payer.script, 48);
+  ASSERT_TRUE(chain->accept(replaced));
+  ASSERT_TRUE(chain->accept(pay(1, payer.script, 48)));
+  mine_to(payer.script);
+  ASSERT_TRUE(chain->add(chain->assemble(payer.script, {undone})));
+  ASSERT_TRUE(chain->invalidate(chain->tip().id));
+  ASSERT_TRUE(chain->add(chain->assemble(payer.script, {theft})));
+  Wallets restarted(map, *chain);
+  for (Wallet* each : {&wallet, restarted.loaded().at("one").get()}) {
+    EXPECT_EQ(spendable(*each), 0);
+    ASSERT_EQ(each->history(Wallet::Conflicted::with).size(), 2);
+    EXPECT_EQ(each->find(txid(replaced))->conflict_height, 104);
+    EXPECT_EQ(each->find(txid(undone))->conflict_height, 105);
+  }
+}
+
 TEST_F(WalletTest, KeysAndLabelsAreStored) {
   const Bytes mine = script(wallet, AddressType::bech32m);
   mine_to(mine, 101);

@@ -1,5 +1,6 @@
 #include "services/ledgers/service/bitcoin_backup.h"
 
+#include "services/ledgers/bitcoin/rpc/server.h"
 #include "services/ledgers/ledger_service_blocks.h"
 
 namespace asterism::bitcoin {
@@ -47,7 +48,7 @@ Task<Status> BitcoinBackup::save(std::string, BackupWriter& out) {
   if (chain.failure()) co_return fail(*chain.failure());
   // The wallets, the pool and the tip are of one moment.
   const std::unique_ptr<FrozenMap> map = node_.map().freeze();
-  const std::vector<std::string> wallets = server_.wallets().stored();
+  const std::vector<std::string> wallets = node_.wallets().stored();
   std::map<uint64_t, Bytes> pool;
   for (const auto& [id, entry] : chain.pool().entries()) pool[entry.sequence] = encode_transaction(entry.transaction);
   const auto encoded = [&chain](const Hash& id) -> Result<Bytes> {
@@ -121,7 +122,7 @@ Task<Status> BitcoinBackup::restore_wallet(RestoreOrder order, std::string name,
   }
   CO_TRY_STATUS(co_await node_.room());
   CO_TRY(const std::string chosen, name_for(order, name, seed));
-  CO_TRY_STATUS(server_.wallets().put(chosen, records));
+  CO_TRY_STATUS(node_.wallets().put(chosen, records));
   const std::string here = context_.member.cluster.name_of(context_.self);
   if (chosen != name || here != order.home)
     in.note(fmt::format("the wallet {} of {} is the wallet {} of {} now", name, order.home, chosen, here));

@@ -8,7 +8,7 @@
 
 #include "front/service/service.h"
 #include "front/service/service_backup.h"
-#include "services/ledgers/bitcoin/rpc/server.h"
+#include "services/ledgers/bitcoin/node.h"
 
 namespace asterism::bitcoin {
 
@@ -17,8 +17,7 @@ inline constexpr std::string_view wallet_item = "wallets/";
 class BitcoinBackup final : public ServiceBackup {
  public:
   /// The arguments must outlive it.
-  BitcoinBackup(ServiceContext& context, BitcoinNode& node, rpc::Server& server)
-      : context_(context), node_(node), server_(server) {}
+  BitcoinBackup(ServiceContext& context, BitcoinNode& node) : context_(context), node_(node) {}
 
   Task<BackupPlan> plan(Instant deadline) override;
   Task<Status> save(std::string part, BackupWriter& out) override;
@@ -34,7 +33,6 @@ class BitcoinBackup final : public ServiceBackup {
 
   ServiceContext& context_;
   BitcoinNode& node_;
-  rpc::Server& server_;
 };
 
 }  // namespace asterism::bitcoin

@@ -67,7 +67,7 @@ class BitcoinService final : public Service, public NodeData {
     CO_TRY(const bool was_used, co_await node_.was_used());
     if (!was_used) co_return found;
     CO_TRY_STATUS(co_await node_.open());
-    const size_t wallets = rpc_.wallets().stored().size();
+    const size_t wallets = node_.wallets().stored().size();
     if (wallets > 0)
       found.push_back(wallets == 1 ? "its Bitcoin wallet" : fmt::format("its {} Bitcoin wallets", wallets));
     co_return found;
@@ -78,7 +78,7 @@ class BitcoinService final : public Service, public NodeData {
   BitcoinNode node_;
   Publisher publisher_;
   rpc::Server rpc_;
-  BitcoinBackup backup_{context_, node_, rpc_};
+  BitcoinBackup backup_{context_, node_};
   ledgers::ChainHeights heights_{
       context_,
       {.name = "Bitcoin", .peer_port = peer_protocol, .method = ledgers::method::bitcoin_height, .own_height = [this] {

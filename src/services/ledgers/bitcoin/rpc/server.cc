@@ -87,11 +87,6 @@ Status Server::listen(const Address& address, const ServiceContext* context) {
   return {};
 }
 
-Wallets& Server::wallets() {
-  if (!wallets_) wallets_ = std::make_unique<Wallets>(node_.map(), node_.chain());
-  return *wallets_;
-}
-
 void Server::stop() {
   tasks_.cancel();
   servers_.clear();
@@ -172,7 +167,7 @@ Task<Json> Server::answer_one(Json& request, const std::optional<std::string>& w
     } else {
       Call call{.node = node_,
                 .publisher = publisher_,
-                .wallets = wallets(),
+                .wallets = node_.wallets(),
                 .random = random_,
                 .wallet_name = wallet_name,
                 .params = Params(boost::json::array(request.storage()))};  // so that they are moved there

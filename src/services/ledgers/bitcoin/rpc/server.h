@@ -48,8 +48,6 @@ class Server {
   void stop();
   /// Also without listen(), for other servers of the node. Asks for no login.
   Task<HttpResponse> answer(HttpRequest request, ledgers::Caller caller);
-  /// The node must be open.
-  Wallets& wallets();
 
  private:
   Task<Json> answer_one(Json& request, const std::optional<std::string>& wallet_name, const ledgers::Caller& caller,
@@ -66,7 +64,6 @@ class Server {
   Random& random_;
   Log log_;
   const Methods methods_;
-  std::unique_ptr<Wallets> wallets_;
   Bytes cookie_;
   std::optional<RequestLimits> limits_;  // where listen() has a context
   std::vector<std::unique_ptr<HttpServer>> servers_;
