@@ -116,6 +116,21 @@ def test_pages_from_elsewhere_may_ask(cluster):
     assert "Access-Control-Allow-Origin: *" in answer and '"31337"' in answer
 
 
+def test_only_local_pages_rewrite_the_chain(cluster):
+    account = "0x" + "5e" * 20
+
+    def set_balance(origin, wei):
+        call = json.dumps({"id": 1, "method": "hardhat_setBalance", "params": [account, hex(wei)]})
+        subprocess.run(["curl", "-sf", f"http://{address(cluster, 2)}", "-H", f"Origin: {origin}", "-d", call], check=True,
+                       capture_output=True, timeout=10)
+        return int(ask(cluster, 0, "eth_getBalance", account, "latest"), 16)
+
+    for origin in "https://example.org", "null", "http://localhost.example.org", "http://127.0.0.1.example.org:3000":
+        assert set_balance(origin, 1) == 0, origin
+    for wei, origin in enumerate(["http://localhost:3000", "http://127.0.0.1:5173", "http://[::1]:3000"], 1):
+        assert set_balance(origin, wei) == wei, origin
+
+
 def emit(cluster, number):
     """Creates a contract whose constructor logs the number, which is below 256."""
     sender = ask(cluster, 0, "eth_accounts")[9]

@@ -43,6 +43,8 @@ AuditedAct Caller::audit(std::string_view method, std::optional<std::string_view
 }
 
 Status Caller::check_rewrite(std::string_view method) const {
+  if (is_foreign_page)
+    return fail(ErrorCode::unauthorized, "{} is refused for web pages, but for those from localhost", method);
   if (!user) return {};
   const std::string resource = fmt::format("{}{}{}", chain_resources, resource_separator, chain);
   if (user->may(Permission::alter, resource)) return {};

@@ -26,6 +26,7 @@ struct Caller {
   std::optional<Principal> user{};
   asterism::Address from{};
   RequestLimits* limits = nullptr;  // null: its calls are not limited
+  bool is_foreign_page = false;     // it may not rewrite the chain
 
   /// Errors: unauthorized if the user's role has been dropped since the login, or may not log in.
   Status check_login() const;

@@ -1,5 +1,7 @@
 #include "services/ledgers/ethereum/server.h"
 
+#include "engine/ports/loopback.h"
+#include "front/http/url.h"
 #include "services/ledgers/ethereum/subscriptions.h"
 
 namespace asterism::ledgers {
@@ -41,11 +43,21 @@ Status EthereumServer::listen(const asterism::Address& address) {
   return {};
 }
 
+/// Developers serve their own pages from the browser's machine.
+static bool is_from_foreign_page(const HttpRequest& request) {
+  const std::string* origin = request.header("Origin");
+  if (origin == nullptr || is_same_origin(request)) return false;
+  const Result<Url> page = parse_url(*origin);
+  return !page || (page->address.host != "localhost" && !is_loopback(page->address.host));
+}
+
 /// With logins, rejects cross-origin requests: a browser lets other pages act for a user that has logged in.
 Task<std::expected<Caller, HttpResponse>> EthereumServer::admit(const HttpRequest& request, RequestLimits* limits) {
   if (context_.http_guard.on() && request.header("Origin") != nullptr && !is_same_origin(request))
     co_return std::unexpected(HttpResponse::text(403, "with logins, no page from elsewhere may do this\n"));
-  co_return co_await identify_caller(context_, ethereum_chain, request, limits);
+  auto caller = co_await identify_caller(context_, ethereum_chain, request, limits);
+  if (caller) caller->is_foreign_page = is_from_foreign_page(request);
+  co_return caller;
 }
 
 void EthereumServer::report(MetricsPage& page) const {
