@@ -1,7 +1,7 @@
 #include "services/ledgers/ethereum/block_builder.h"
 
 #include <algorithm>
-#include <set>
+#include <map>
 
 #include "services/ledgers/ethereum/print_tracer.h"
 
@@ -105,20 +105,24 @@ Result<Execution> BlockBuilder::add(const Transaction& transaction, const Addres
   return execution;
 }
 
-void BlockBuilder::add_waiting(const std::function<void(uint64_t number)>& settled) {
+void BlockBuilder::add_waiting(const std::function<void(uint64_t number)>& settled, bool by_fees) {
   std::map<Address, std::map<uint64_t, std::pair<uint64_t, Transaction>>> accounts;
   for (auto& [number, waits] : chain_.waiting())
     accounts[waits.sender][waits.transaction.nonce] = {number, std::move(waits.transaction)};
-  std::set<std::pair<uint64_t, Address>> ready;
+  std::map<MiningRank, Address> ready;
   const auto look = [&](const Address& account) {
     auto& own = accounts[account];
     const uint64_t nonce = state_.account(account).value_or(Account{}).nonce;
     for (auto it = own.begin(); it != own.end() && it->first < nonce; it = own.erase(it)) settled(it->second.first);
-    if (const auto next = own.find(nonce); next != own.end()) ready.emplace(next->second.first, account);
+    const auto next = own.find(nonce);
+    if (next == own.end()) return;
+    const auto& [number, transaction] = next->second;
+    ready.emplace(by_fees ? mining_rank(transaction, number) : MiningRank({}, {}, number), account);
   };
   for (const auto& [account, own] : accounts) look(account);
   while (!ready.empty()) {
-    const auto [number, account] = *ready.begin();
+    const auto [rank, account] = *ready.begin();
+    const uint64_t number = std::get<uint64_t>(rank);
     ready.erase(ready.begin());
     const Transaction transaction = accounts[account][state_.account(account).value_or(Account{}).nonce].second;
     if (transaction.gas_limit > gas_left()) continue;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <tuple>
 
 #include "services/ledgers/ethereum/chain_reader.h"
 #include "services/ledgers/evm/execute_block.h"
@@ -25,6 +26,12 @@ BlockHeader next_header(const ChainReader& chain, uint64_t now_s);
 /// What contracts see in a block with this header. The reader must outlive it.
 BlockContext context_of(const BlockHeader& header, const ChainReader& chain);
 
+/// Blocks take the lowest first: as in anvil, by the highest fee cap, then the highest tip, then by arrival.
+using MiningRank = std::tuple<uint256, uint256, uint64_t>;
+inline MiningRank mining_rank(const Transaction& transaction, uint64_t arrival) {
+  return {~transaction.max_fee_per_gas, ~transaction.max_priority_fee_per_gas, arrival};
+}
+
 class BlockBuilder {
  public:
   /// The references must outlive it. The state is that of the parent, and becomes that of the block.
@@ -37,9 +44,9 @@ class BlockBuilder {
   /// What came of it; the block has its logs. Errors: invalid_argument, the transaction has no place in this block;
   /// nothing has changed.
   Result<Execution> add(const Transaction& transaction, const Address& sender, ExecutionOptions options = {});
-  /// Adds what waits for a block, as far as its turn has come, in the order in which it came. Calls `settled` with the
-  /// number of each that need not wait any longer: it is in this block, or has no place in any.
-  void add_waiting(const std::function<void(uint64_t number)>& settled);
+  /// Adds what waits for a block, as far as its turn has come, by mining_rank() or else by arrival. Calls `settled`
+  /// with the number of each that need not wait any longer: it is in this block, or has no place in any.
+  void add_waiting(const std::function<void(uint64_t number)>& settled, bool by_fees = true);
   uint64_t gas_left() const {
     return mined_.block.header.gas_limit - std::min(gas_used_, mined_.block.header.gas_limit);
   }

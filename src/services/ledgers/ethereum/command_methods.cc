@@ -58,6 +58,15 @@ Commands mine_one(RpcCall& call) {
   return commands;
 }
 
+/// Hardhat counts milliseconds, and takes a range. anvil counts seconds, and an interval ends its automatic mining.
+Commands set_mining_interval(RpcCall& call) {
+  const json::array* range = call.at(0).if_array();
+  const uint64_t interval = call.small_number(range != nullptr && !range->empty() ? range->front() : call.at(0));
+  if (!call.method().starts_with("anvil_") || interval == 0) return {Configure{.mining_interval_ms = interval}};
+  if (interval > UINT32_MAX) call.invalid("the interval is too long");
+  return {Configure{.mines_at_once = false, .mining_interval_ms = interval * 1000}};
+}
+
 /// None: the latest block, whichever that is.
 std::optional<uint64_t> filter_bound(RpcCall& call, const char* name) {
   const json::value& which = member(call.at(0), name);
@@ -144,13 +153,7 @@ const Methods development_methods = {
      {[](RpcCall& call) -> Commands { return {Configure{.gas_limit = call.small_number(call.at(0))}}; }, done}},
     {"setAutomine",
      {[](RpcCall& call) -> Commands { return {Configure{.mines_at_once = call.yes_or_no(call.at(0))}}; }, done}},
-    {"setIntervalMining",
-     {[](RpcCall& call) -> Commands {
-        const json::array* range = call.at(0).if_array();
-        const json::value& interval = range != nullptr && !range->empty() ? range->front() : call.at(0);
-        return {Configure{.mining_interval_ms = call.small_number(interval)}};
-      },
-      done}},
+    {"setIntervalMining", {set_mining_interval, done}},
     {"impersonateAccount",
      {[](RpcCall& call) -> Commands { return {Configure{.impersonate = call.address(call.at(0))}}; }, done}},
     {"stopImpersonatingAccount",

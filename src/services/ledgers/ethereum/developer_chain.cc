@@ -274,7 +274,7 @@ uint64_t DeveloperChain::latest_timestamp() const {
 /// A block of those that wait and whose turn has come.
 void DeveloperChain::mine_waiting(bool also_empty, BlockHeader header) {
   BlockBuilder builder(std::move(header), reader_, state_, workspaces_);
-  builder.add_waiting([this](uint64_t place) { remove_waiting(place); });
+  builder.add_waiting([this](uint64_t place) { remove_waiting(place); }, replay::orders_by_fees(level_));
   if (builder.size() > 0 || also_empty) return store(builder);
   commit();
 }

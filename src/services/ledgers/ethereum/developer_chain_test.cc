@@ -7,8 +7,8 @@ namespace asterism::ledgers {
 namespace developer_chain_test {
 
 TEST_F(DeveloperChainTest, HasTheWellKnownAccounts) {
-  EXPECT_EQ(text(call("eth_accounts").at(0)), "0xf39fd6e51aad88f6f4ce6ab8827279cfffb92266");
-  EXPECT_EQ(text(call("eth_accounts").at(9)), "0xa0ee7a142d267c1f36714e4a8f75612f20a79720");
+  EXPECT_EQ(text(hex(account(0))), "0xf39fd6e51aad88f6f4ce6ab8827279cfffb92266");
+  EXPECT_EQ(text(hex(account(9))), "0xa0ee7a142d267c1f36714e4a8f75612f20a79720");
   EXPECT_EQ(to_decimal(balance(account(3))), "10000000000000000000000");
   EXPECT_EQ(number(call("eth_getBlockByNumber", {"latest", false}).at("timestamp")), begin_s);
 }
@@ -67,6 +67,35 @@ TEST_F(DeveloperChainTest, BlocksAreMadeOnDemand) {
   EXPECT_EQ(head(), 1001);
   const uint256 last = number(call("eth_getBlockByNumber", {"latest", false}).at("timestamp"));
   EXPECT_EQ(last - number(call("eth_getBlockByNumber", {"0x3e8", false}).at("timestamp")), 12);
+}
+
+TEST_F(DeveloperChainTest, ABlockTakesTheHighestFeesFirstAsFarAsNoncesAllow) {
+  call("evm_setAutomine", {false});
+  const auto mined_order = [&] {
+    json::array sent;
+    for (const auto& [sender, gwei] : {std::pair(0, 2), {1, 5}, {0, 20}, {2, 5}, {3, 9}}) {
+      const json::value from = hex(account(static_cast<size_t>(sender)));
+      sent.push_back(
+          send({{"from", from}, {"to", from}, {"gas", 21'000}, {"gasPrice", gwei * int64_t{1'000'000'000}}}));
+    }
+    call("evm_mine");
+    std::string order;
+    const json::value block = call("eth_getBlockByNumber", {"latest", false});
+    for (const json::value& hash : block.at("transactions").as_array())
+      order += std::to_string(std::ranges::find(sent, hash) - sent.begin());
+    return order;
+  };
+  EXPECT_EQ(mined_order(), "41302");
+  level_ = floor_feature_level;
+  EXPECT_EQ(mined_order(), "01234");
+}
+
+TEST_F(DeveloperChainTest, AnIntervalOfMiningHasTheUnitOfItsPrefix) {
+  const ChainSettings& settings = chain_.reader().settings();
+  call("evm_setIntervalMining", {2});
+  EXPECT_EQ(std::pair(settings.mining_interval_ms, settings.mines_at_once), std::pair(uint64_t{2}, true));
+  call("anvil_setIntervalMining", {2});
+  EXPECT_EQ(std::pair(settings.mining_interval_ms, settings.mines_at_once), std::pair(uint64_t{2000}, false));
 }
 
 TEST_F(DeveloperChainTest, PendingCallsSeeWhatWaits) {

@@ -8,12 +8,6 @@
 namespace asterism::ledgers {
 namespace {
 
-json::value accounts(RpcCall& call) {
-  json::array addresses;
-  for (const DevelopmentAccount& account : call.accounts()) addresses.push_back(hex(account.address));
-  return addresses;
-}
-
 /// r, s and v in one.
 json::value sign_with(RpcCall& call, const Address& account, const Hash& digest) {
   const Signature signature = sign_as(call, account, digest);
@@ -55,8 +49,6 @@ const std::unordered_map<std::string_view, LocalMethod> local_method_table = {
     {"web3_sha3", {[](RpcCall& call) { return hex(keccak256(call.data(call.at(0)))); }, 1}},
     {"eth_syncing", {[](RpcCall&) { return json::value(false); }}},
     {"eth_mining", {[](RpcCall&) { return json::value(true); }}},
-    {"eth_accounts", {accounts}},
-    {"eth_requestAccounts", {accounts}},
     {"eth_sign", {eth_sign, 2}},
     {"personal_sign", {personal_sign, 3}},
     {"eth_signTypedData", {sign_typed_data, 2}},

@@ -379,7 +379,7 @@ json::value node_info(Query& query) {
           {"currentBlockTimestamp", latest.block.header.timestamp},
           {"currentBlockHash", hex(latest.hash)},
           {"hardFork", "Osaka"},
-          {"transactionOrder", "fifo"},
+          {"transactionOrder", "fees"},
           {"environment", json::object{{"baseFee", quantity(next_fee(query))},
                                        {"chainId", settings.chain_id()},
                                        {"gasLimit", quantity(settings.position.gas_limit)},
@@ -391,6 +391,12 @@ json::value node_info(Query& query) {
 }
 
 json::value get_automine(Query& query) { return query.chain.settings().mines_at_once; }
+
+json::value impersonated_accounts(Query& query) {
+  json::array addresses;
+  for (const Address& account : query.chain.settings().impersonated) addresses.push_back(hex(account));
+  return addresses;
+}
 
 /// What Hardhat says of a chain. Its numbers are JSON's own.
 json::value metadata(Query& query) {
@@ -453,6 +459,7 @@ constexpr QueryMethod block_method_table[] = {
     {"anvil_getAutomine", get_automine, 0, true},
     {"hardhat_metadata", metadata, 0, true},
     {"anvil_metadata", metadata, 0, true},
+    {"asterism_impersonatedAccounts", impersonated_accounts, 0, true},
     {"asterism_printedLines", printed_lines, 1},
 };
 

@@ -18,4 +18,8 @@ constexpr bool evicts_only_when_full(std::optional<FeatureLevel> level) { return
 /// Configure's `time` and `later_by_s` move the next block also while an interval of timestamps is set.
 constexpr bool jumps_in_intervals(std::optional<FeatureLevel> level) { return level.value_or(0) >= 19; }
 
+/// A block takes the waiting transactions with the highest fees first. Otherwise it takes them as they came.
+inline constexpr FeatureLevel fee_order_feature_level = 20;
+constexpr bool orders_by_fees(std::optional<FeatureLevel> level) { return level >= fee_order_feature_level; }
+
 }  // namespace asterism::ledgers::replay

@@ -90,6 +90,16 @@ TEST_F(ReplicatedChainTest, SignsTransactionsWithoutSendingThem) {
   EXPECT_NE(refusal(0, "eth_signTransaction", {json::object{{"from", hex(to_address(1))}, {"gas", 60'000}}}), "");
 }
 
+TEST_F(ReplicatedChainTest, EveryNodeListsAnImpersonatedAccountOnce) {
+  const json::value own = ask(0, "eth_accounts"), whale = hex(to_address(7));
+  json::array with_whale = own.as_array();
+  with_whale.push_back(whale);
+  for (const json::value& account : {whale, own.at(3)}) ask(0, "anvil_impersonateAccount", json::array(1, account));
+  EXPECT_EQ(ask(1, "eth_accounts"), with_whale);
+  ask(1, "anvil_stopImpersonatingAccount", json::array(1, whale));
+  EXPECT_EQ(ask(2, "eth_accounts"), own);
+}
+
 TEST_F(ReplicatedChainTest, SurplusParametersAreRefused) {
   for (const char* method : {"eth_blockNumber", "evm_snapshot", "eth_accounts"}) {
     EXPECT_EQ(respond(0, method, {1}).at("error").at("code"), RpcError::invalid_parameters) << method;

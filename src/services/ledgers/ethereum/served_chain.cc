@@ -102,6 +102,7 @@ Task<Bytes> ServedChain::call(std::string method, json::value parameters) {
   ++calls_;
   RpcCall read(method, std::move(parameters), accounts_);
   if (method == "eth_getFilterChanges") co_return co_await filter_changes(read);
+  if (method == "eth_accounts" || method == "eth_requestAccounts") co_return co_await list_accounts(read);
   if (method == "eth_signTransaction") co_return co_await sign_transaction(read);
   if (method == "eth_sendRawTransactionSync" || method == "eth_sendTransactionSync")
     co_return co_await send_and_wait(read);
@@ -136,6 +137,22 @@ Task<Bytes> ServedChain::ask_in_turn(const QueryMethod& method, const RpcCall& c
   if (!turn) co_return encode_error(RpcError::of(too_many_calls()));
   auto answered = co_await ask(std::string(method.name), std::move(parameters));
   co_return answered ? std::move(*answered) : encode_error(RpcError::of(answered.error()));
+}
+
+/// Those whose keys this node holds, and then the impersonated ones, as in anvil.
+Task<Bytes> ServedChain::list_accounts(RpcCall& call) {
+  call.expect_at_most(0);
+  const QueryMethod& query = *find_query("asterism_impersonatedAccounts");
+  const Bytes answered = co_await ask_in_turn(query, call);
+  const std::optional<json::value> impersonated = result_in(answered);
+  // A leader of the last release does not know the question.
+  if (!impersonated && answered != unknown_method(query.name)) co_return answered;
+  json::array addresses;
+  for (const DevelopmentAccount& account : accounts_) addresses.push_back(hex(account.address));
+  if (impersonated && impersonated->is_array())
+    for (const json::value& address : impersonated->get_array())
+      if (std::ranges::find(addresses, address) == addresses.end()) addresses.push_back(address);
+  co_return encode_result(addresses);
 }
 
 /// The chain fills the transaction in, and this node has the key.

@@ -71,6 +71,7 @@ class ServedChain {
   Task<Bytes> run(const CommandMethod& method, RpcCall& call);
   Task<Bytes> ask_in_turn(const QueryMethod& method, const RpcCall& call);
   Task<Bytes> filter_changes(RpcCall& call);
+  Task<Bytes> list_accounts(RpcCall& call);
   Task<Bytes> sign_transaction(RpcCall& call);
   Task<Bytes> send_and_wait(RpcCall& call);
   Task<Result<Bytes>> await_receipt(json::value hash);

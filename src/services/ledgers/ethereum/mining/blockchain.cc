@@ -182,7 +182,7 @@ bool Blockchain::has_recent_transactions() const {
   return false;
 }
 
-/// Transactions in the order in which they came, as far as their accounts' nonces let them.
+/// Transactions by mining_rank(), as far as their accounts' nonces let them.
 Result<Blockchain::Candidate> Blockchain::assemble() {
   if (failure()) return fail(*failure());
   const uint64_t latest = tip().block.time_s, now = now_s();
@@ -193,9 +193,10 @@ Result<Blockchain::Candidate> Blockchain::assemble() {
   header.coinbase = reader().settings().position.coinbase;
   const uint256 base_fee = *header.base_fee;
   TrieState state = store_.state();
-  std::set<std::pair<uint64_t, const Pool::Entry*>> ready;
+  std::map<MiningRank, const Pool::Entry*> ready;
   const auto look = [&](const Address& account) {
-    if (const Pool::Entry* next = pool_.find(account, nonce_of(state, account))) ready.emplace(next->number, next);
+    if (const Pool::Entry* next = pool_.find(account, nonce_of(state, account)))
+      ready.emplace(mining_rank(next->transaction, next->number), next);
   };
   for (const auto& [account, _] : pool_.accounts()) look(account);
 
