@@ -51,9 +51,9 @@ class SelectRun {
   bool gives_every_row() const { return filters_.empty() && !plan_.aggregated() && !sorts_; }
   bool page_full() const { return options_.page_size > 0 && emitted_ >= static_cast<uint32_t>(options_.page_size); }
   Bytes paging_state() const;
-  /// Of the statement and its values: a paging state belongs to both.
   Answer<size_t> stage_at(const PagingState& state) const;
   uint64_t scan() const;
+  /// Of the statement and its values. A paging state with another one is only a place: see stage_at().
   uint32_t fingerprint() const;
   std::vector<std::string> warnings() const;
 
