@@ -267,20 +267,36 @@ def test_a_node_that_joins_is_guarded_like_the_others(tmp_path):
         driver.shutdown()
 
 
+def renew(cluster, name="n1", days=30, signed=True, usage="serverAuth,clientAuth"):
+    key = cluster.data / name / "node.key"
+    authority = ["-CA", cluster.data / "ca.pem", "-CAkey", cluster.data / "ca.key"] if signed else ["-key", key]
+    request = subprocess.check_output(
+        ["openssl", "req", "-new", "-subj", "/CN=renewed", "-key", key, "-addext", f"extendedKeyUsage={usage}"])
+    subprocess.run(["openssl", "x509", "-req", "-days", str(days), *authority, "-copy_extensions", "copy",
+                    "-out", key.with_name("node.pem")], input=request, check=True, capture_output=True)
+
+
+def test_a_node_refuses_a_certificate_for_servers_only_and_logs_failed_handshakes(tmp_path):
+    with beside(tmp_path, tls=True, nodes=3) as cluster:
+        cluster.kill(2)
+        renew(cluster, "n3", usage="serverAuth")
+        refused = command("node", "start", "n3", "--data", cluster.data, timeout=60)
+        assert refused.returncode == 1 and "needs serverAuth and clientAuth" in refused.stderr, refused.stderr
+        renew(cluster, "n3", signed=False)
+        with subprocess.Popen([ASTERISM, "node", "start", "n3", "--data", cluster.data]) as starting:
+            wait_until(lambda: "node 3: TLS: self-signed certificate" in cluster.log(0), 30, "the reason in n1's log")
+            wait_until(lambda: "node 1: TLS: tlsv1 alert unknown ca" in cluster.log(2), 30, "the reason in n3's log")
+            starting.terminate()
+        assert cluster.log(0).count("TLS: self-signed") <= 3, "once for each connection's purpose, not for each attempt"
+
+
 def test_sighup_reads_the_certificates_again(tmp_path):
     with beside(tmp_path, tls=True) as cluster:
         node = cluster.nodes[0]
-        settings = tomllib.loads((cluster.data / "n1" / "node.toml").read_text())["tls"]
-        certificate, key = (cluster.data / "n1" / settings[name] for name in ("certificate", "key"))
+        certificate = cluster.data / "n1/node.pem"
 
         def served():
             return ssl.get_server_certificate((node["address"], node["cql"]))
-
-        def renew(days, signed):
-            authority = ["-CA", cluster.data / "ca.pem", "-CAkey", cluster.data / "ca.key"] if signed else ["-key", key]
-            request = subprocess.check_output(["openssl", "req", "-new", "-subj", "/CN=renewed", "-key", key])
-            subprocess.run(["openssl", "x509", "-req", "-days", str(days), *authority, "-out", certificate], input=request,
-                           check=True, capture_output=True)
 
         def reload(outcome):
             cluster.signal(0, signal.SIGHUP)
@@ -289,12 +305,14 @@ def test_sighup_reads_the_certificates_again(tmp_path):
         first = served()
         certificate.write_text("half written")
         reload("keeps its certificates")
-        renew(days=-1, signed=True)
+        renew(cluster, days=-1)
         reload("it has expired")
-        renew(days=30, signed=False)
+        renew(cluster, signed=False)
         reload("authority has not signed it")
+        renew(cluster, usage="serverAuth")
+        reload("needs serverAuth and clientAuth")
         assert served() == first
 
-        renew(days=30, signed=True)
+        renew(cluster)
         reload("has read its certificates again")
         assert served() == certificate.read_text()

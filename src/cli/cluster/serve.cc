@@ -168,8 +168,8 @@ class RestartingNode final : public ServingNode {
   }
   void reload_certificates() override {
     if (!clients_) return log_.info("has no certificates to read again");
-    Status reloaded = nodes_ ? reload_tls(*nodes_, Signer::its_authorities) : Status();
-    if (reloaded) reloaded = reload_tls(*clients_, Signer::any);
+    Status reloaded = nodes_ ? reload_tls(*nodes_) : Status();
+    if (reloaded) reloaded = reload_tls(*clients_);
     if (!reloaded) return log_.error("keeps its certificates: {}", reloaded.error().message);
     own_host_names() = host_names_of(config_);
     log_.info("has read its certificates again");

@@ -11,6 +11,7 @@
 #include "engine/cluster/peer_directory.h"
 #include "engine/cluster/rpc_frame.h"
 #include "engine/cluster/rpc_methods.h"
+#include "engine/ports/tls_upgrade.h"
 #include "engine/runtime/channel.h"
 #include "engine/runtime/io.h"
 #include "engine/runtime/timeout.h"
@@ -186,6 +187,7 @@ struct Rpc::Peer {
   bool may_have_served = false;  // the other end, in this conversation
   uint32_t failures = 0;         // of attempts to connect
   Stream* stream = nullptr;      // while a conversation goes on
+  std::string tls_failure;       // the last one that was logged since the peer was up
   PendingCalls pending;
   WaitQueue demand;
   WaitQueue reachable;  // ends the pause before the next attempt to connect
@@ -196,6 +198,13 @@ struct Rpc::Peer {
     connection = std::make_shared<Connection>();
   }
   ~Peer() { pending.finish_all(ErrorCode::closed, "the node is no longer known"); }
+
+  /// Only an operator mends a certificate, so the log names each new cause once.
+  void log_if_tls_failure(const Log& log, const Error& error) {
+    if (!error.message.starts_with(tls_error_prefix) || error.message == tls_failure) return;
+    tls_failure = error.message;
+    log.warning("cannot connect to node {}: {}", node, error.message);
+  }
 
   /// Frames that come afterwards wait for the next connection.
   Task<void> close_when_unused() {
@@ -469,6 +478,7 @@ Task<void> Rpc::peer_loop(Peer& peer) {
     const auto address = directory != nullptr ? directory->route(peer.node, peer.address, peer.failures) : peer.address;
     auto stream = co_await with_timeout(options_.connect_timeout, dial(network_, address));
     bool delivered = false;
+    if (!stream) peer.log_if_tls_failure(log_, stream.error());
     if (stream) {
       const Instant began = executor_.now();
       peer.stream = stream->get();
@@ -479,6 +489,8 @@ Task<void> Rpc::peer_loop(Peer& peer) {
       const bool is_stranger = ended.error().code == ErrorCode::invalid_argument;
       delivered = !is_stranger && peer.may_have_served;
       if (is_stranger) log_.warning("node {} is not there: {}", peer.node, ended.error().to_string());
+      // In TLS 1.3 the peer refuses our certificate only after the connection is made.
+      peer.log_if_tls_failure(log_, ended.error());
       log_.debug("connection to node {} ended: {}", peer.node, ended.error().to_string());
       if (executor_.now() - began > 1s) delays.reset();
     }
@@ -565,6 +577,7 @@ Task<Status> Rpc::read_replies(Peer& peer, Stream& stream) {
         if (directory != nullptr) CO_TRY_STATUS(directory->admit(header));
         life = header.residence().life();
         peer.up = true;
+        peer.tls_failure.clear();
         if (!peer.may_have_served) peer.connection->writer.wake_all();
         if (peer.lane == Lane::heartbeats) check_data_lane(peer.node);
         continue;

@@ -5,6 +5,9 @@
 
 namespace asterism {
 
+/// Begins the message of every error that TLS itself causes on a stream, such as a refused certificate.
+inline constexpr std::string_view tls_error_prefix = "TLS: ";
+
 /// A Network with TLS implements it too, and so does whatever wraps such a network.
 class TlsUpgrade {
  public:

@@ -55,6 +55,7 @@ Result<std::unique_ptr<Network>> nodes_tls(RealCore& core, const NodeConfig& con
   TlsOptions options = options_of(config);
   options.authorities = tls_file(config, config.tls.nodes);
   options.clients = TlsOptions::Clients::required;
+  options.is_mutual = true;
   // The authority signs nothing but nodes, and a node keeps its certificate when it moves.
   options.check_address = false;
   return make_tls_network(core.network(), core.executor(), options);

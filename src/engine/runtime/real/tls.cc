@@ -76,27 +76,45 @@ struct Contexts {
   SslContext server;  // null without a certificate
 };
 
+std::unexpected<Error> bad_certificate(const TlsOptions& options, const char* why) {
+  return fail(ErrorCode::invalid_argument, "TLS: the certificate {} cannot be used: {}", options.certificate, why);
+}
+
+/// Whether the context's certificate and those of its chain allow the use, an X509_PURPOSE.
+bool allows(SSL_CTX* context, int purpose) {
+  STACK_OF(X509)* chain = nullptr;
+  SSL_CTX_get0_chain_certs(context, &chain);
+  X509* const own = SSL_CTX_get0_certificate(context);
+  for (int i = 0; i < sk_X509_num(chain); ++i) {
+    X509* const issuer = sk_X509_value(chain, i);
+    if (X509_check_ca(issuer) != 0 && X509_check_purpose(issuer, purpose, /*ca=*/1) <= 0) return false;
+  }
+  return X509_check_purpose(own, purpose, /*ca=*/0) > 0;
+}
+
 Result<Contexts> make_contexts(const TlsOptions& options) {
   Contexts contexts;
   if (!options.certificate.empty()) {
     TRY(contexts.server, make_context(options, true));
+    SSL_CTX* const server = contexts.server.get();
+    if (options.is_mutual && !(allows(server, X509_PURPOSE_SSL_SERVER) && allows(server, X509_PURPOSE_SSL_CLIENT)))
+      return bad_certificate(options,
+                             "nodes show it to one another, so its extended key usage needs serverAuth and clientAuth");
   }
   TRY(contexts.client, make_context(options, false));
   return contexts;
 }
 
 /// Refuses a certificate that its peers would refuse.
-Status check_renewed(SSL_CTX* server, const std::string& path, Signer signer) {
-  const auto refusal = [&](const char* why) {
-    return fail(ErrorCode::invalid_argument, "TLS: the certificate {} cannot be used: {}", path, why);
-  };
+Status check_renewed(SSL_CTX* server, const TlsOptions& options) {
   const X509* certificate = SSL_CTX_get0_certificate(server);
-  if (X509_cmp_current_time(X509_get0_notAfter(certificate)) < 0) return refusal("it has expired");
-  if (signer == Signer::any) return {};
+  if (X509_cmp_current_time(X509_get0_notAfter(certificate)) < 0) return bad_certificate(options, "it has expired");
+  if (!allows(server, X509_PURPOSE_SSL_SERVER)) return bad_certificate(options, "its key usage excludes servers");
+  if (!options.is_mutual) return {};
   const bool is_signed =
       SSL_CTX_build_cert_chain(server, SSL_BUILD_CHAIN_FLAG_UNTRUSTED | SSL_BUILD_CHAIN_FLAG_NO_ROOT) == 1;
   ERR_clear_error();
-  if (!is_signed) return refusal("the nodes' authority has not signed it, or it is not valid yet");
+  if (!is_signed) return bad_certificate(options, "the nodes' authority has not signed it, or it is not valid yet");
   return {};
 }
 
@@ -118,9 +136,9 @@ class TlsNetwork final : public Network, public TlsUpgrade {
     });
   }
 
-  Status reload(Signer signer) {
+  Status reload() {
     TRY(Contexts renewed, make_contexts(options_));
-    if (renewed.server != nullptr) TRY_STATUS(check_renewed(renewed.server.get(), options_.certificate, signer));
+    if (renewed.server != nullptr) TRY_STATUS(check_renewed(renewed.server.get(), options_));
     *contexts_ = std::move(renewed);
     return {};
   }
@@ -175,6 +193,6 @@ Result<std::unique_ptr<Network>> make_tls_network(Network& network, Executor& ex
   return std::make_unique<TlsNetwork>(network, executor, options, std::move(contexts));
 }
 
-Status reload_tls(Network& tls, Signer signer) { return dynamic_cast<TlsNetwork&>(tls).reload(signer); }
+Status reload_tls(Network& tls) { return dynamic_cast<TlsNetwork&>(tls).reload(); }
 
 }  // namespace asterism

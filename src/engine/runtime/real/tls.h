@@ -25,6 +25,8 @@ struct TlsOptions {
   bool check_address = true;
   /// False: the peer's certificate is not verified. Only for fetching data that is verified in another way.
   bool check_certificate = true;
+  /// The network's own certificate is shown to peers both as a server's and as a client's, so it must allow both uses.
+  bool is_mutual = false;
 };
 
 /// Wraps a network, which must outlive the result, as must the executor. Files are read now.
@@ -36,11 +38,9 @@ struct TlsOptions {
 /// Handshakes run on the core, and cost it less with keys on P-256 than with RSA.
 Result<std::unique_ptr<Network>> make_tls_network(Network& network, Executor& executor, const TlsOptions& options);
 
-/// Who must have signed a network's own certificate.
-enum class Signer : uint8_t { any, its_authorities };
-
 /// Has a network from make_tls_network() read its files again, for the connections that follow. Errors:
-/// invalid_argument naming the file, also for an expired certificate; the network then goes on with what it had.
-Status reload_tls(Network& tls, Signer signer);
+/// invalid_argument naming the file, also for a certificate that has expired or is not for servers, and with
+/// `is_mutual` for one that its authorities have not signed. The network then goes on with what it had.
+Status reload_tls(Network& tls);
 
 }  // namespace asterism

@@ -6,6 +6,7 @@
 #include <array>
 
 #include "engine/base/assert.h"
+#include "engine/ports/tls_upgrade.h"
 
 namespace asterism {
 namespace {
@@ -94,9 +95,9 @@ std::optional<Error> TlsStream::error_of(int returned) {
   if (code == SSL_ERROR_WANT_READ || code == SSL_ERROR_WANT_WRITE) return std::nullopt;
   const long verified = SSL_get_verify_result(ssl_.get());
   const char* reason = ERR_reason_error_string(ERR_peek_error());
-  Error error{ErrorCode::closed, fmt::format("TLS: {}", reason ? reason : "the other end gave up")};
+  Error error{ErrorCode::closed, fmt::format("{}{}", tls_error_prefix, reason ? reason : "the other end gave up")};
   if (verified != X509_V_OK)
-    error = {ErrorCode::unauthorized, fmt::format("TLS: {}", X509_verify_cert_error_string(verified))};
+    error = {ErrorCode::unauthorized, fmt::format("{}{}", tls_error_prefix, X509_verify_cert_error_string(verified))};
   ERR_clear_error();
   return error;
 }
