@@ -3,7 +3,7 @@
 namespace asterism {
 namespace {
 
-class MeteredStream final : public Stream {
+class MeteredStream final : public Stream, public ClientEntrance {
  public:
   MeteredStream(std::unique_ptr<Stream> within, Traffic& traffic) : within_(std::move(within)), traffic_(traffic) {}
 
@@ -44,6 +44,22 @@ Result<std::unique_ptr<Stream>> metered(Result<std::unique_ptr<Stream>> stream, 
   return std::make_unique<MeteredStream>(std::move(*stream), traffic);
 }
 
+class ClosableListener final : public Listener, public ClientEntrance {
+ public:
+  explicit ClosableListener(std::unique_ptr<Listener> within)
+      : within_(std::move(within)), address_(within_->local_address()) {}
+
+  void accept(Callback<std::unique_ptr<Stream>> done) override {
+    if (within_) within_->accept(std::move(done));
+  }
+  Address local_address() const override { return address_; }
+  void close() override { within_.reset(); }
+
+ private:
+  std::unique_ptr<Listener> within_;
+  const Address address_;
+};
+
 class MeteredSocket final : public DatagramSocket {
  public:
   MeteredSocket(std::unique_ptr<DatagramSocket> within, Traffic& traffic)
@@ -75,10 +91,24 @@ class MeteredSocket final : public DatagramSocket {
 }  // namespace
 
 Result<std::unique_ptr<Listener>> MeteredNetwork::listen(const Address& address) {
-  TRY(auto listener, within_.listen(address));
-  return wrap_listener(std::move(listener), [&traffic = traffic_](std::unique_ptr<Stream> stream) {
-    return std::make_unique<MeteredStream>(std::move(stream), traffic);
+  if (is_closed_to_clients_) return fail(ErrorCode::unavailable, "the node is drained");
+  TRY(auto within, within_.listen(address));
+  auto listener = std::make_unique<ClosableListener>(std::move(within));
+  entrances_.push_back(*listener);
+  return wrap_listener(std::move(listener), [this](std::unique_ptr<Stream> accepted) {
+    auto stream = std::make_unique<MeteredStream>(std::move(accepted), traffic_);
+    entrances_.push_back(*stream);
+    return stream;
   });
+}
+
+void MeteredNetwork::close_to_clients() {
+  is_closed_to_clients_ = true;
+  while (!entrances_.empty()) {
+    ClientEntrance& entrance = entrances_.front();
+    entrances_.pop_front();
+    entrance.close();
+  }
 }
 
 void MeteredNetwork::connect(const Address& address, Callback<std::unique_ptr<Stream>> done) {

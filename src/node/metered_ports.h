@@ -1,11 +1,24 @@
-// The ports that a service gets from its node. They add all bytes that pass them to the service's Traffic.
+// The ports that a service gets from its node. They add all bytes that pass them to the service's Traffic,
+// and let the node send the service's clients away.
 #pragma once
+
+#include <boost/intrusive/list.hpp>
 
 #include "engine/ports/datagrams.h"
 #include "engine/ports/tls_upgrade.h"
 #include "front/clients/traffic.h"
 
 namespace asterism {
+
+/// A listener or an accepted stream, through which clients reach a service.
+class ClientEntrance
+    : public boost::intrusive::list_base_hook<boost::intrusive::link_mode<boost::intrusive::auto_unlink>> {
+ public:
+  virtual void close() = 0;
+
+ protected:
+  ~ClientEntrance() = default;
+};
 
 /// Both arguments must outlive it and its streams.
 class MeteredNetwork final : public Network, public TlsUpgrade {
@@ -18,10 +31,14 @@ class MeteredNetwork final : public Network, public TlsUpgrade {
   Result<std::unique_ptr<Stream>> start_tls(std::unique_ptr<Stream> accepted) override {
     return asterism::start_tls(within_, std::move(accepted));
   }
+  /// Closes all listeners and accepted streams, and refuses to listen again. A pending accept() never completes.
+  void close_to_clients();
 
  private:
   Network& within_;
   Traffic& traffic_;
+  boost::intrusive::list<ClientEntrance, boost::intrusive::constant_time_size<false>> entrances_;
+  bool is_closed_to_clients_ = false;
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>();  // a pending connect() of `within_` may outlast this
 };
 

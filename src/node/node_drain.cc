@@ -149,6 +149,11 @@ Task<void> Node::Parts::drain(Node& node) {
   co_await hand_programs_over(hand_over_patience);
   co_await send_clients_away();
   co_await hand_leaders_over(hand_over_patience);
+  // Until now these ports have told their clients of the new leaders.
+  for (auto& [service, metered] : meters) {
+    metered.clients.close_to_clients();
+    metered.plain_clients.close_to_clients();
+  }
   if (Status flushed = co_await store->flush(); !flushed)
     log.warning("the store was not flushed: {}", flushed.error().to_string());
   drain_phase = DrainPhase::drained;

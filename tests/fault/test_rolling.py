@@ -62,6 +62,24 @@ def next_event_about(listener, address):
             return body
 
 
+def test_a_drained_node_closes_the_ports_of_all_services_and_the_others_serve_on(tmp_path):
+    with Cluster(tmp_path / "data") as cluster:
+        first = cluster.nodes[0]
+        ports = [first[name] for name in ("redis", "zookeeper", "kafka", "s3", "hdfs", "amqp", "postgresql", "sql", "ethereum")]
+        assert all(answers(first["address"], port) for port in ports)
+        with Writers(cluster, kinds=ALL) as writers, socket.create_connection((first["address"], first["redis"]), 10) as open_one:
+            writers.wait_for_progress("before the drain")
+            node(cluster, "drain", "n1")
+            assert open_one.recv(1) == b""
+            assert not any(answers(first["address"], port) for port in ports)
+            writers.wait_for_progress("while n1 is drained")
+            for words in ("topic", "list"), ("fs", "mkdir", "/drained"), ("produce", "drained"):
+                done = command(*words, "--data", cluster.data, input="a record\n")
+                assert done.returncode == 0, done.stderr
+        adopt(cluster, node(cluster, "start", "n1"))
+        writers.check()
+
+
 def test_a_drained_node_serves_nobody_and_comes_back(tmp_path):
     with Cluster(tmp_path / "data") as cluster, connect(cluster, only=1) as driver, contextlib.ExitStack() as stack:
         session = driver.connect()
