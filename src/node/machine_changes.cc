@@ -74,8 +74,9 @@ Task<Result<std::vector<NodeConfig>>> add_cores(Node& first, Instant deadline) {
   }
 }
 
-Task<Status> decommission_machine(Node& node, NodeId machine, Instant deadline) {
-  return node.change_members({.leaves = node.cluster().nodes_of_machine(machine)}, deadline);
+Task<Status> decommission_machine(Node& node, NodeId machine, bool lose_data, Instant deadline) {
+  if (!lose_data) CO_TRY_STATUS(co_await node.check_nothing_stays_on(machine, deadline));
+  co_return co_await node.change_members({.leaves = node.cluster().nodes_of_machine(machine)}, deadline);
 }
 
 Task<Status> remove_dead_machine(Node& node, NodeId machine, bool lose_data, Instant deadline) {

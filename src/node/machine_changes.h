@@ -27,8 +27,8 @@ Task<Result<NodeId>> add_machine(Node& node, MachineJoin join, Instant deadline)
 /// Node::change_members.
 Task<Result<std::vector<NodeConfig>>> add_cores(Node& first, Instant deadline);
 
-/// Errors: those of Node::change_members.
-Task<Status> decommission_machine(Node& node, NodeId machine, Instant deadline);
+/// Errors: those of Node::change_members; without `lose_data`, those of Node::check_nothing_stays_on.
+Task<Status> decommission_machine(Node& node, NodeId machine, bool lose_data, Instant deadline);
 Task<Status> remove_dead_machine(Node& node, NodeId machine, bool lose_data, Instant deadline);
 /// Node::give_up for each of its nodes.
 Task<Status> give_up_machine(Node& node, NodeId machine, bool lose_data, Instant deadline);

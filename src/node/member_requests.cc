@@ -97,7 +97,7 @@ Task<Status> carry_out(Node& node, MemberAction action, const boost::json::objec
   const auto name = text_of(object, "name");
   if (!name) co_return fail(ErrorCode::corrupt, "{}", bad_request);
   CO_TRY(const NodeId id, find_machine(node.cluster(), *name));
-  if (action == MemberAction::remove) co_return co_await decommission_machine(node, id, deadline);
+  if (action == MemberAction::remove) co_return co_await decommission_machine(node, id, lose_data, deadline);
   if (action == MemberAction::remove_dead) co_return co_await remove_dead_machine(node, id, lose_data, deadline);
   if (action == MemberAction::give_up) co_return co_await give_up_machine(node, id, lose_data, deadline);
   co_return co_await cancel_machine(node, id, deadline);

@@ -219,6 +219,8 @@ class Node {
   /// all other nodes have been up for some seconds for everybody, or gives up. Errors: invalid_argument where it does
   /// not serve.
   Status begin_drain(bool force);
+  /// Errors: invalid_argument if a decommission would leave data behind on the machine, or if the machine cannot tell.
+  Task<Status> check_nothing_stays_on(NodeId machine, Instant deadline);
   /// Cuts the node off from all other nodes, or heals that; clients still reach it. Only where `asterism up` runs it.
   void isolate(bool isolated);
   /// The same, or a delay, for a time. Only for a real node on loopback.

@@ -17,9 +17,15 @@ constexpr Duration checkup_problems_limit = 3s;
 
 /// The subject of a clearance is asked with this payload, and every other node with none.
 constexpr BytesView is_subject_request = "subject";
+/// A node that is about to be decommissioned is asked with this payload. The last release answers with all obstacles.
+constexpr BytesView leaves_request = "leaves";
 
 void Node::Parts::handle_clearance() {
   member->rpc.handle(rpc_method::node_obstacles, [this](RpcRequest request) -> Task<Result<Bytes>> {
+    if (request.payload == leaves_request) {
+      CO_TRY(const std::vector<Obstacle> immovable, co_await find_own_immovable_copies());
+      co_return boost::json::serialize(obstacles_json(immovable));
+    }
     const Effort effort = request.payload == is_subject_request ? Effort::thorough : Effort::quick;
     const std::vector<Obstacle> found = co_await find_own_obstacles(effort, request.deadline - clearance_travel);
     co_return boost::json::serialize(obstacles_json(found));
@@ -117,6 +123,39 @@ Task<std::vector<Obstacle>> Node::Parts::find_own_only_copies(Effort effort, Ins
     if (!stranded.doubt.empty()) add_doubt(name, stranded.doubt);
   }
   co_return found;
+}
+
+Task<Result<std::vector<Obstacle>>> Node::Parts::find_own_immovable_copies() {
+  if (!serving) co_return fail(ErrorCode::unavailable, "it is starting");
+  std::vector<Obstacle> found;
+  for (const auto& [name, service] : services) {
+    auto* data = dynamic_cast<NodeData*>(service.get());
+    if (data == nullptr) continue;
+    CO_TRY(const std::vector<std::string> copies, co_await data->immovable_copies());
+    for (const std::string& things : copies) found.push_back(only_copy_on(config.id, name, things, true));
+  }
+  co_return found;
+}
+
+Task<Status> Node::check_nothing_stays_on(NodeId machine, Instant deadline) {
+  std::vector<std::string> staying;
+  for (const NodeId node : cluster().nodes_of_machine(machine)) {
+    // A node that is still joining has had no clients, and the request to remove it gets its own answer.
+    if (!cluster().nodes().contains(node)) continue;
+    const Result<Bytes> answer = co_await rpc().call(node, rpc_method::node_obstacles, Bytes(leaves_request), deadline);
+    if (!answer)
+      co_return fail(ErrorCode::invalid_argument,
+                     "{} cannot tell whether it has data that would not move: {}. Run this again when it serves, or "
+                     "remove it if it is dead",
+                     cluster().name_of(node), answer.error().message);
+    CO_TRY(const std::vector<Obstacle> obstacles, parse_obstacles(*answer));
+    for (const Obstacle& each : obstacles)
+      if (each.kind == Obstacle::Kind::only_copy) staying.push_back(each.what);
+  }
+  if (staying.empty()) co_return Status();
+  co_return fail(ErrorCode::invalid_argument,
+                 "{}, which would not move. Make a backup, say --lose-data to go on, and then restore the backup",
+                 fmt::join(staying, "; "));
 }
 
 Task<std::vector<Obstacle>> Node::Parts::find_own_obstacles(Effort effort, Instant deadline) {

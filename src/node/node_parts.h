@@ -164,6 +164,7 @@ struct Node::Parts {
   std::string describe_outage(NodeId machine) const;
   Task<std::vector<Obstacle>> find_own_lacks(Instant deadline);
   Task<std::vector<Obstacle>> find_own_only_copies(NodeData::Effort effort, Instant deadline);
+  Task<Result<std::vector<Obstacle>>> find_own_immovable_copies();
   Task<std::vector<Obstacle>> find_own_obstacles(NodeData::Effort effort, Instant deadline);
   Task<std::vector<Obstacle>> ask_obstacles(NodeId node, bool is_subject, Instant deadline);
   Task<Clearance> survey_obstacles(NodeId subject, Instant deadline);

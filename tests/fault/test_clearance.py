@@ -105,7 +105,10 @@ def test_data_without_a_replica_forbids_a_wipe_and_allows_a_stop(tmp_path):
 def test_a_node_that_leaves_two_others_names_its_wallet_and_they_name_their_outage(tmp_path):
     with Cluster(tmp_path / "data") as cluster:
         bitcoin(cluster, 2, "createwallet", "savings")
-        assert "not moved: only n3 has its Bitcoin wallet" in must(cluster, "node", "decommission", "n3")
+        refused = run(cluster, "node", "decommission", "n3")
+        assert refused.returncode == 1 and "only n3 has its Bitcoin wallet, which would not move" in refused.stderr
+        assert bitcoin(cluster, 2, "listwallets") == ["savings"]
+        assert "not moved: only n3 has its Bitcoin wallet" in must(cluster, "node", "decommission", "n3", "--lose-data")
         wait_for_clearance(cluster, "n2")
         assert check(cluster, "n2").stdout == "n2 may be stopped now\nNo majority without n2: the cluster\n"
         assert "No majority without n2: the cluster" in must(cluster, "node", "stop", "n2")
@@ -114,7 +117,7 @@ def test_a_node_that_leaves_two_others_names_its_wallet_and_they_name_their_outa
 def test_a_repeated_decommission_does_not_call_a_folder_with_a_wallet_dispensable(tmp_path):
     with Cluster(tmp_path / "data", nodes=4) as cluster:
         bitcoin(cluster, 3, "createwallet", "savings")
-        must(cluster, "node", "decommission", "n4")
+        must(cluster, "node", "decommission", "n4", "--lose-data")
         # As if the first command had been interrupted before its last step.
         (cluster.data / "n4/node.toml.left").rename(cluster.data / "n4/node.toml")
         assert "may hold data that never moves" in must(cluster, "node", "decommission", "n4")

@@ -501,7 +501,7 @@ void add_member_command(CLI::App& node, Chosen& chosen, const char* name, const 
     add_data_option(*command, options->data);
   command->add_flag("--json", options->json, "Print one line of JSON");
   if (run == decommission) command->add_flag("--cancel", options->cancel, "Move its shards back: it stays");
-  if (run == remove_dead || (run == join_node && name_help))
+  if (run == remove_dead || run == decommission || (run == join_node && name_help))
     command->add_flag("--lose-data", options->lose_data, "Go on although only this node has some data");
   if (run == join_node)
     add_cores_option(*command, options->cores, "How many cores it uses, or all (as n1, or the dead node)");

@@ -37,6 +37,8 @@ class NodeData {
 
   /// Returns what a wipe of this node would lose and no other node knows of, as noun phrases: "2 Bitcoin wallets".
   virtual Task<Result<std::vector<std::string>>> only_copies() { co_return std::vector<std::string>(); }
+  /// Returns those of only_copies() that do not move to other nodes when this one is decommissioned.
+  virtual Task<Result<std::vector<std::string>>> immovable_copies() { co_return std::vector<std::string>(); }
 
   /// A `thorough` search may take time that grows with the data. A `quick` search skips such work.
   enum class Effort : uint8_t { quick, thorough };

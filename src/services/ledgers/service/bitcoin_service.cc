@@ -72,6 +72,7 @@ class BitcoinService final : public Service, public NodeData {
       found.push_back(wallets == 1 ? "its Bitcoin wallet" : fmt::format("its {} Bitcoin wallets", wallets));
     co_return found;
   }
+  Task<Result<std::vector<std::string>>> immovable_copies() override { return only_copies(); }
 
  private:
   ServiceContext context_;

@@ -111,6 +111,7 @@ class LedgerService final : public Service, public NodeData {
     co_return co_await mined_heights_->lacks();
   }
   Task<Result<std::vector<std::string>>> only_copies() override { return bitcoin_data().only_copies(); }
+  Task<Result<std::vector<std::string>>> immovable_copies() override { return bitcoin_data().immovable_copies(); }
 
  private:
   std::unique_ptr<mining::Node> make_miner() {
