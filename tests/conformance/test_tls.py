@@ -7,7 +7,6 @@ import signal
 import socket
 import ssl
 import subprocess
-import tomllib
 import urllib.request
 import xml.etree.ElementTree
 
@@ -15,7 +14,7 @@ import pytest
 from cassandra import ReadTimeout, Unavailable
 from cassandra.auth import PlainTextAuthProvider
 from cassandra.cluster import NoHostAvailable
-from cluster import OTHER_PORT_OFFSET, PORT_OFFSET, Cluster, command, wait_until
+from cluster import ASTERISM, OTHER_PORT_OFFSET, PORT_OFFSET, Cluster, command, wait_until
 from cql import CL, Raw, SimpleStatement, connect, keyspace
 
 
@@ -277,7 +276,7 @@ def renew(cluster, name="n1", days=30, signed=True, usage="serverAuth,clientAuth
 
 
 def test_a_node_refuses_a_certificate_for_servers_only_and_logs_failed_handshakes(tmp_path):
-    with beside(tmp_path, tls=True, nodes=3) as cluster:
+    with Cluster(tmp_path / "data", 3, OTHER_PORT_OFFSET, tls=True) as cluster:
         cluster.kill(2)
         renew(cluster, "n3", usage="serverAuth")
         refused = command("node", "start", "n3", "--data", cluster.data, timeout=60)
@@ -287,6 +286,7 @@ def test_a_node_refuses_a_certificate_for_servers_only_and_logs_failed_handshake
             wait_until(lambda: "node 3: TLS: self-signed certificate" in cluster.log(0), 30, "the reason in n1's log")
             wait_until(lambda: "node 1: TLS: tlsv1 alert unknown ca" in cluster.log(2), 30, "the reason in n3's log")
             starting.terminate()
+        command("node", "stop", "n3", "--force", "--data", cluster.data)
         assert cluster.log(0).count("TLS: self-signed") <= 3, "once for each connection's purpose, not for each attempt"
 
 

@@ -6,6 +6,7 @@ import logging
 import socket
 import time
 
+import acknowledged
 from answered import states, status
 import pytest
 from cassandra import ConsistencyLevel
@@ -67,14 +68,15 @@ def test_a_drained_node_closes_the_ports_of_all_services_and_the_others_serve_on
         first = cluster.nodes[0]
         ports = [first[name] for name in ("redis", "zookeeper", "kafka", "s3", "hdfs", "amqp", "postgresql", "sql", "ethereum")]
         assert all(answers(first["address"], port) for port in ports)
-        with Writers(cluster, kinds=ALL) as writers, socket.create_connection((first["address"], first["redis"]), 10) as open_one:
+        with (acknowledged.Writers(cluster, kinds=acknowledged.ALL) as writers,
+              socket.create_connection((first["address"], first["redis"]), 10) as open_one):
             writers.wait_for_progress("before the drain")
             node(cluster, "drain", "n1")
             assert open_one.recv(1) == b""
             assert not any(answers(first["address"], port) for port in ports)
             writers.wait_for_progress("while n1 is drained")
-            for words in ("topic", "list"), ("fs", "mkdir", "/drained"), ("produce", "drained"):
-                done = command(*words, "--data", cluster.data, input="a record\n")
+            for words in ("topic", "list"), ("fs", "mkdir", "/drained"), ("topic", "create", "drained"), ("queue", "list"):
+                done = command(*words, "--data", cluster.data)
                 assert done.returncode == 0, done.stderr
         adopt(cluster, node(cluster, "start", "n1"))
         writers.check()
