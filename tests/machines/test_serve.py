@@ -15,6 +15,7 @@ import pytest
 import redis
 
 from cluster import ASTERISM, PORT_OFFSET, command, find_paths, wait_until
+from databases import PROGRAMS
 from probes import probe
 
 pytestmark = pytest.mark.long(seconds=30)
@@ -197,3 +198,31 @@ def test_postgresql_runs_under_a_user_id_without_a_name(replicas):
     replicas.await_ready(1)
     with psycopg.connect(host="127.0.0.1", port=5432 + PORT_OFFSET, user="ada", dbname="shop", connect_timeout=60) as database:
         assert database.execute("SELECT 1").fetchone() == (1,)
+
+
+@pytest.mark.parametrize("server", ['case "$1" in -V|--version) exec {real} -V;; esac; exit 1', None])
+def test_a_replica_whose_postgresql_does_not_start_or_is_missing_is_not_ready(replicas, server):
+    faulty = replicas.folder / "faulty"
+    faulty.mkdir()
+    if server:
+        for program in PROGRAMS.iterdir():
+            (faulty / program.name).symlink_to(program)
+        (faulty / "postgres").unlink()
+        (faulty / "postgres").write_text("#!/bin/sh\n" + server.format(real=PROGRAMS / "postgres"))
+        (faulty / "postgres").chmod(0o755)
+    for k in 1, 2, 3:
+        replicas.start(k, "--insecure", SERVICES="databases")
+    replicas.await_ready(1, 2, 3)
+    psycopg.connect(host="127.0.0.1", port=5432 + PORT_OFFSET, user="postgres", connect_timeout=60).close()
+    replicas.stop(3)
+    replicas.start(3, "--insecure", "--postgresql-programs", faulty, SERVICES="databases")
+
+    def has_failed():
+        assert replicas.probe(3) != 200
+        return "n127-0-0-3 cannot start a server" in command("status", "--check", "--data", replicas.folder / "1").stdout
+
+    wait_until(has_failed, 60, "the failure")
+    assert replicas.probe(3) == 503
+    replicas.stop(3)
+    replicas.start(3, "--insecure", SERVICES="databases")
+    replicas.await_ready(3)

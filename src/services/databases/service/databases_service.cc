@@ -57,7 +57,7 @@ class DatabasesService final : public Service, public UserPrograms, public NodeD
   }
 
   void start() override {
-    runs_servers_ = server_programs(context_) != nullptr;
+    is_on_ = true;
     for (ServerKeeper& keeper : servers_.all()) keeper.start();
   }
 
@@ -140,10 +140,15 @@ class DatabasesService final : public Service, public UserPrograms, public NodeD
   /// The group has the data, but only a server that runs can take over.
   Task<Result<std::vector<Lack>>> lacks(bool) override {
     std::vector<Lack> found;
-    if (!runs_servers_) co_return found;
+    if (!is_on_) co_return found;
     for (const ServerKeeper& keeper : servers_.all()) {
-      const Instance& instance = keeper.group().known();
-      if (!keeper.group().has_replica() || instance.bases().empty() || instance.is_restoring()) continue;
+      if (!keeper.group().has_replica()) continue;
+      Instance instance = keeper.group().known();
+      // After a start the replica looks empty until it has applied its log again.
+      if (instance.bases().empty()) {
+        CO_TRY(instance, co_await groups_.instance(keeper.group().number).fetch(survey_limit));
+      }
+      if (instance.bases().empty() || instance.is_restoring()) continue;
       if (std::optional<Lack> lack = lack_in(instance, keeper.report())) found.push_back(std::move(*lack));
     }
     co_return found;
@@ -246,7 +251,7 @@ class DatabasesService final : public Service, public UserPrograms, public NodeD
   shards::Router router_{context_, groups_, servers_, sessions_, gateway_};
   shards::Resolver resolver_{context_, groups_, servers_};
   DatabaseFeeds feeds_{context_, groups_, gateway_};
-  bool runs_servers_ = false;  // the service is on, and PostgreSQL is installed
+  bool is_on_ = false;  // on this node, even if PostgreSQL is not installed
 };
 
 }  // namespace
