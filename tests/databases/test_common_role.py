@@ -3,10 +3,10 @@
 import psycopg
 import pytest
 
-from cluster import Cluster
-from databases import connect, must, sql, tool
+from cluster import Cluster, await_check
+from databases import REPLICA, connect, must, settled, sql, tool
 
-pytestmark = pytest.mark.long(seconds=30)
+pytestmark = pytest.mark.long(seconds=45)
 
 GUIDE = """
 CREATE USER chat PASSWORD 'any';
@@ -41,6 +41,52 @@ def test_guides_and_tools_for_all_databases(tmp_path):
         for refused in RUNS_PROGRAM, "CREATE ROLE boss SUPERUSER", "GRANT pg_write_all_data TO postgres; DELETE FROM pg_authid":
             with pytest.raises(psycopg.errors.InsufficientPrivilege):
                 sql(cluster, refused)
+
+
+def test_a_client_is_the_role_that_it_names(tmp_path):
+    with Cluster(tmp_path / "data") as cluster:
+        sql(cluster, """CREATE TABLE notes (owner text); INSERT INTO notes VALUES ('app0'), ('app1'), ('boss');
+                        GRANT SELECT ON notes TO PUBLIC; ALTER TABLE notes ENABLE ROW LEVEL SECURITY;
+                        CREATE POLICY own ON notes USING (owner = current_user); CREATE ROLE readers""")
+        for number, standby in enumerate(settled(cluster)[1:]):
+            app = f"app{number}"
+            sql(cluster, f"CREATE USER {app}; ALTER ROLE {app} SET work_mem = '7MB'")
+            for port in REPLICA, "postgresql":
+                assert sql(cluster, "SELECT array_agg(owner) FROM notes", standby, port, user=app) == [app]
+                assert sql(cluster, "SHOW work_mem", standby, port, user=app) == "7MB"
+        with pytest.raises(psycopg.errors.InsufficientPrivilege):
+            sql(cluster, "DELETE FROM notes", user="app0")
+        with pytest.raises(psycopg.OperationalError, match="not permitted to log in"):
+            connect(cluster, user="readers")
+        sql(cluster, "CREATE TABLE mine ()", user="app0", dbname="created_by_its_login")
+        for name in "nobody", "asterism/node", "pg_read_server_files", "x" * 100:
+            assert sql(cluster, "SELECT current_user", user=name) == "postgres"
+
+
+def test_a_role_that_could_run_programs_is_refused(tmp_path):
+    with Cluster(tmp_path / "data", 1, postgresql_superuser=True) as cluster:
+        sql(cluster, """CREATE USER boss SUPERUSER; CREATE USER deputy IN ROLE boss;
+                        CREATE USER runner IN ROLE pg_execute_server_program""")
+        sql(cluster, RUNS_PROGRAM, user="boss")
+    settings = tmp_path / "data/n1/node.toml"
+    settings.write_text(settings.read_text().replace("postgresql_superuser = true", "postgresql_superuser = false"))
+    with Cluster(tmp_path / "data", 1) as cluster:
+        for role in "boss", "deputy", "runner":
+            with pytest.raises(psycopg.OperationalError, match="could run programs"):
+                connect(cluster, user=role)
+
+
+def test_roles_of_the_last_release_keep_the_tables_that_they_have_created_as_postgres(tmp_path):
+    with Cluster(tmp_path / "data", 1, postgresql_superuser=True) as cluster:
+        sql(cluster, "CREATE USER app; CREATE ROLE readers; CREATE TABLE orders AS SELECT 1 AS n")
+        # The last release has not written this note.
+        sql(cluster, "DELETE FROM known_databases WHERE name = '/roles log in as themselves'", dbname="asterism_node")
+    with Cluster(tmp_path / "data", 1) as cluster:
+        assert sql(cluster, "SELECT current_user FROM orders", user="app") == "postgres"
+        await_check(cluster, 1, "act as postgres, as before the upgrade: app. ")
+        sql(cluster, "REASSIGN OWNED BY postgres TO app; REVOKE acts_as_postgres FROM app")
+        assert sql(cluster, "SELECT current_user FROM orders", user="app") == "app"
+        await_check(cluster, 0, "OK")
 
 
 @pytest.mark.parametrize("options", [{}, {"postgresql_superuser": True}])

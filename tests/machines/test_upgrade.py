@@ -110,6 +110,7 @@ def test_every_service_is_written_while_the_nodes_of_e5120cd7_are_upgraded(tmp_p
         write("before")
         source.execute("CREATE TABLE followed (n int PRIMARY KEY); CREATE PUBLICATION p FOR TABLE followed")
         databases.sql(cluster, "CREATE TABLE followed (n int PRIMARY KEY)")
+        databases.sql(cluster, "CREATE USER app")
         connection = f"host={source.info.host} user=judge dbname=postgres"
         databases.sql(cluster, f"CREATE SUBSCRIPTION s CONNECTION '{connection}' PUBLICATION p")
         with Writers(cluster, kinds=ALL) as writers:
@@ -126,6 +127,11 @@ def test_every_service_is_written_while_the_nodes_of_e5120cd7_are_upgraded(tmp_p
                     must(cluster, "verify")  # replicas of both releases have applied the same entries
         writers.check()
 
+        # The role has acted as postgres, and does so until that is revoked.
+        assert databases.sql(cluster, "SELECT current_user", user="app") == "postgres"
+        await_check(cluster, 1, "act as postgres, as before the upgrade: app. ")
+        databases.sql(cluster, "REVOKE acts_as_postgres FROM app")
+        assert databases.sql(cluster, "SELECT current_user", user="app") == "app"
         # The Deny had no effect, and has none until it is set again.
         await_check(cluster, 1, "the policy of the bucket vault must be set again")
         s3.put_object(Bucket="vault", Key="closed/a")

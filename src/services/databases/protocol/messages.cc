@@ -77,6 +77,14 @@ std::optional<Bytes> with_relation_hint(BytesView answers, size_t error_at,
       .append(answers.substr(error_at + error->size));
 }
 
+Result<Bytes> with_parameter(BytesView start_packet, std::string_view name, std::string_view value) {
+  TRY(wire::StartPacket packet,
+      wire::StartPacket::decode(start_packet.substr(std::min(start_packet.size(), wire::length_bytes))));
+  for (auto& parameter : packet.parameters)
+    if (parameter.first == name) parameter.second = value;
+  return wire::encode_start(packet);
+}
+
 Result<Bytes> with_client_address(BytesView start_packet, std::string_view address, bool is_in_application_name) {
   constexpr size_t application_name_bytes_max = 63;
   TRY(wire::StartPacket packet,

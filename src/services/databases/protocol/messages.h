@@ -27,6 +27,8 @@ std::string_view error_field(BytesView body, char kind);
 /// and `find_hint` has one for the relation's name: the answers with that hint.
 std::optional<Bytes> with_relation_hint(BytesView answers, size_t error_at,
                                         const std::function<std::string(std::string_view)>& find_hint);
+/// A start-up packet, with its length, in which a parameter that it has gets another value.
+Result<Bytes> with_parameter(BytesView start_packet, std::string_view name, std::string_view value);
 /// A start-up packet, with its length, that also tells the server of the client's address: as the setting
 /// asterism.client_addr, and perhaps at the end of application_name.
 Result<Bytes> with_client_address(BytesView start_packet, std::string_view address, bool is_in_application_name);

@@ -1,5 +1,6 @@
 #include "services/databases/proxy/gateway.h"
 
+#include "engine/base/utf8.h"
 #include "engine/runtime/timeout.h"
 #include "front/clients/stream_tasks.h"
 #include "services/databases/proxy/socket_pair.h"
@@ -58,6 +59,9 @@ Result<proto::Login> login_of(const wire::Greeting& greeting, bool has_logins, b
   TRY(const Replication replication, replication_of(greeting));
   proto::Login login;
   login.set_user(has_logins ? greeting.user : common_name);
+  if (!has_logins && greeting.user != common_name && greeting.user.size() <= identifier_bytes_max &&
+      is_utf8(greeting.user))
+    login.set_named_role(greeting.user);
   // Physical replication has no database, and its clients name one that does not exist.
   login.set_database(replication == Replication::physical ? common_name : greeting.database);
   login.set_replicates(replication != Replication::none);

@@ -25,14 +25,6 @@ Bytes encode_refusal(const Error& error) {
   return bytes;
 }
 
-/// The client's own parameters, but for the database that every instance has.
-Result<Bytes> packet_for_common_database(BytesView start_packet) {
-  TRY(wire::StartPacket packet, wire::StartPacket::decode(start_packet.substr(wire::length_bytes)));
-  for (auto& [name, value] : packet.parameters)
-    if (name == "database") value = common_name;
-  return wire::encode_start(packet);
-}
-
 Task<void> relay_until_end(Sessions& sessions, Sessions::Client client, NodeId node, std::shared_ptr<Status> relayed) {
   *relayed = co_await sessions.relay(client, node);
   client.stream->close();
@@ -130,7 +122,7 @@ Task<Result<std::unique_ptr<Link>>> OtherInstances::log_in(uint32_t instance, Ta
   login.set_database(common_name);
   login.set_creates_database(true);
   login.set_needs_database(false);
-  CO_TRY(*login.mutable_start_packet(), packet_for_common_database(login_.start_packet()));
+  CO_TRY(*login.mutable_start_packet(), with_parameter(login_.start_packet(), "database", common_name));
   const auto try_once = [&]() -> Task<Result<std::unique_ptr<Link>>> {
     CO_TRY(const Groups::DirectoryView directory, co_await groups_.find_directory(other_search_limit));
     login.set_directory_epoch(directory->epoch());

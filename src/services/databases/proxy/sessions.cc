@@ -8,7 +8,7 @@
 
 namespace asterism::databases {
 
-static constexpr Duration liveness_pause = 500ms, directory_check_limit = 5s, password_lag_limit = 1s;
+static constexpr Duration liveness_pause = 500ms, directory_check_limit = 5s, role_lag_limit = 1s;
 
 static Task<void> run_server_end(std::shared_ptr<ServerEnd> end) { co_await end->run({}); }
 
@@ -113,13 +113,29 @@ Task<Status> Sessions::check_route(ServerRun& run, proto::Login& login) {
   co_return Status();
 }
 
+/// Makes the role that a client without a login has named its user, if the server has that role. Yields whether it has.
+static Task<Result<bool>> take_named_role(ServerRun& run, proto::Login& login) {
+  if (login.named_role().empty()) co_return false;
+  CO_TRY(bool is_taken, co_await run.common_role.acts_as_named(login.named_role()));
+  // A role that was just created counts on a standby too, unless that is cut off or far behind.
+  if (!is_taken && login.wants_standby() && run.server.group.has_majority()) {
+    (void)co_await with_timeout(role_lag_limit, run.standby.catch_up(0s));
+    CO_TRY(is_taken, co_await run.common_role.acts_as_named(login.named_role()));
+  }
+  if (!is_taken) co_return false;
+  login.set_user(login.named_role());
+  CO_TRY(*login.mutable_start_packet(), with_parameter(login.start_packet(), "user", login.user()));
+  co_return true;
+}
+
 Task<Result<proto::LoginAnswer>> Sessions::prepare(ServerRun& run, proto::Login& login) {
   CO_TRY_STATUS(co_await check_route(run, login));
   if (!login.wants_standby()) CO_TRY_STATUS(co_await run.common_role.prepare());
   if (!login.wants_standby() && run.passwords.is_behind()) co_await run.passwords.catch_up();
+  CO_TRY(const bool has_named_role, co_await take_named_role(run, login));
   // A password that was just set or revoked counts on a standby too, unless that is cut off.
   if (login.wants_standby() && login.asks_for_password() && run.server.group.has_majority())
-    CO_TRY_STATUS(co_await with_timeout(password_lag_limit, run.standby.catch_up(0s)));
+    CO_TRY_STATUS(co_await with_timeout(role_lag_limit, run.standby.catch_up(0s)));
   CO_TRY(const proto::SqlPassword password, co_await run.passwords.find(login.user()));
   const Role* const user = context_.access.role(login.user());
   const bool has_password = !password.stored().empty();
@@ -136,12 +152,13 @@ Task<Result<proto::LoginAnswer>> Sessions::prepare(ServerRun& run, proto::Login&
   // The console does not ask. The gateway may have asked another server, or the password has changed since.
   if (login.has_sql_password() && (login.sql_password() != password.stored() || password.has_expired()))
     co_return fail(ErrorCode::invalid_argument, "the role has another password in PostgreSQL, or it has expired");
-  if (login.replicates() && login.user() != node_user) CO_TRY_STATUS(co_await run.common_role.check_replication());
+  if (login.replicates() && login.user() != node_user)
+    CO_TRY_STATUS(co_await run.common_role.check_replication(login.user()));
   if (has_password) login.set_is_superuser(false);
   if (run.common_role.is_superuser()) login.set_is_superuser(true);
   // DROP DATABASE needs a session in another one.
   if (run.primary.disks().is_refusing() && login.database() != common_name) login.set_creates_database(false);
-  CO_TRY_STATUS(co_await run.catalog.prepare(login, has_password && user == nullptr));
+  CO_TRY_STATUS(co_await run.catalog.prepare(login, has_named_role || (has_password && user == nullptr)));
   for (const proto::Setting& setting : run.server.group.known().settings())
     if (std::ranges::count(tcp_setting_names, setting.name()) > 0) *answer.add_tcp_settings() = setting;
   co_return answer;

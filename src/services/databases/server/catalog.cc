@@ -66,8 +66,9 @@ Task<Status> Catalog::prepare(const proto::Login& login, bool keeps_role) {
                                    login.is_superuser() ? "SUPERUSER" : "NOSUPERUSER")));
   // The server itself tells the client of a missing database.
   if (!may_create_database) co_return Status();
-  CO_TRY_STATUS(
-      co_await query(fmt::format("CREATE DATABASE {} OWNER {}", in_quotes(login.database(), '"'), common_name)));
+  const std::string owner = login.database() == common_name ? common_name : login.user();
+  CO_TRY_STATUS(co_await query(
+      fmt::format("CREATE DATABASE {} OWNER {}", in_quotes(login.database(), '"'), in_quotes(owner, '"'))));
   CO_TRY_STATUS(co_await query(note_databases));
   co_return Status();
 }

@@ -1,4 +1,5 @@
-// Manages the rights of `postgres`, the role of all clients when logins are off. See docs/internals/databases.md.
+// Manages the rights of `postgres`, as which clients act when logins are off, unless they name another role.
+// See docs/internals/databases.md.
 #pragma once
 
 #include "services/databases/server/catalog.h"
@@ -14,8 +15,13 @@ class CommonRole {
   Task<Status> prepare();
   /// Adjusts the rights again, since a client may have changed roles. After a failure the next prepare() retries.
   Task<void> renew();
+  /// Whether a client without a login acts as the role that it names, and not as postgres. Errors: invalid_argument if
+  /// that role would give it the node's machine; unavailable.
+  Task<Result<bool>> acts_as_named(std::string role);
   /// Fails with invalid_argument and a remedy if logins are off and the role lacks the right to replicate.
-  Task<Status> check_replication();
+  Task<Status> check_replication(std::string role);
+  /// For `status`: the roles that act as postgres although they exist. Empty if there are none.
+  std::string warning() const;
 
  private:
   Task<Status> adjust();
@@ -23,6 +29,7 @@ class CommonRole {
   const ServiceContext& context_;
   Catalog& catalog_;
   bool is_prepared_ = false, needs_renewal_ = false;
+  std::string acting_as_postgres_;  // as of the latest adjust()
 };
 
 }  // namespace asterism::databases

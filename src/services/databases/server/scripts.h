@@ -13,7 +13,7 @@ inline constexpr const char* node_user = "asterism/node";
 inline constexpr const char* node_database = "asterism_node";
 /// PostgreSQL would cut a longer name, which could make it another's.
 inline constexpr size_t identifier_bytes_max = 63;
-/// The role of all clients without logins, and the database that tools expect.
+/// The role of clients without logins that name no other, and the database that tools expect.
 inline constexpr const char* common_name = "postgres";
 /// Of the connection that counts as the synchronous standby. A subscriber would be taken for it by the same name.
 inline constexpr const char* synchronous_name = "asterism_synchronous_standby";

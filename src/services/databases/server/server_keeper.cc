@@ -318,7 +318,8 @@ Status ServerKeeper::check_creation() const {
 std::string ServerKeeper::trouble_of_running() const {
   if (!run_->primary.trouble().empty()) return run_->primary.trouble();
   const Testimony testimony = run_->witness.on_newest();
-  if (testimony.verdict() != Testimony::OBJECTS) return run_->server.lacks_locale() ? lacking_locale : "";
+  if (testimony.verdict() != Testimony::OBJECTS)
+    return run_->server.lacks_locale() ? lacking_locale : run_->common_role.warning();
   const std::string remedy = run_->role == Report::PRIMARY ? "A new one is being stored"
                                                            : "Run asterism db switchover " + run_->server.in_command() +
                                                                  ", which stores a new one";

@@ -105,7 +105,7 @@ Task<Result<json::object>> serve_create(RouteParts parts, JsonCall& call) {
   CO_TRY(const ChosenInstance chosen, co_await choose_instance(parts, call));
   const std::string name = call.text("database"), owner = call.text("owner").empty() ? common_name : call.text("owner");
   if (owner != common_name && parts.context.logins == nullptr)
-    co_return fail(ErrorCode::invalid_argument, "without logins all users act as {}, which owns the database",
+    co_return fail(ErrorCode::invalid_argument, "without logins {} owns the database: hand it over by ALTER DATABASE",
                    common_name);
   if (owner.size() > identifier_bytes_max || owner.contains('\0') || owner.contains('/'))
     co_return fail(ErrorCode::invalid_argument, "{} is no name of a role", owner);

@@ -36,6 +36,7 @@ struct Statement {
   Answer digest() { return row({fmt::format(R"({{"numbers": "{}"}})", xxh3(rows()))}); }
   Answer nothing() { return row({}); }
   Answer no_value() { return row({""}); }
+  Answer common_role() { return row({"common"}); }
   Answer no_subscriptions() { return row({"", "0"}); }
   Answer wal_end() { return row({position_text(server.wal.end())}); }
   Answer version() { return row({"15.0"}); }
@@ -106,7 +107,8 @@ constexpr std::pair<std::string_view, Answer (Statement::*)()> known_statements[
     {"CHECKPOINT", &Statement::nothing},
     {"pg_prepared_xacts", &Statement::nothing},
     {"min(slot_name", &Statement::nothing},
-    {"creates_roles", &Statement::nothing},
+    {"creates_roles", &Statement::no_value},
+    {"AS login_role", &Statement::common_role},
     {"IDENTIFY_SYSTEM", &Statement::identify_system},
     {"TIMELINE_HISTORY", &Statement::timeline_history},
     {"CREATE_REPLICATION_SLOT", &Statement::nothing},

@@ -14,6 +14,14 @@ BEGIN
   IF FOUND AND 'template1' IN (SELECT datname FROM pg_database) THEN
     GRANT CONNECT ON DATABASE template1 TO PUBLIC;
   END IF;
+  -- Until this note, the clients of all roles have acted as postgres, which owns what they have created.
+  INSERT INTO public.known_databases VALUES ('/roles log in as themselves') ON CONFLICT DO NOTHING;
+  IF FOUND AND NOT has_logins THEN
+    FOR other IN SELECT oid FROM pg_authid WHERE rolname !~ '^(pg_|asterism/|(acts_as_)?postgres$)' LOOP
+      IF to_regrole('acts_as_postgres') IS NULL THEN CREATE ROLE acts_as_postgres; END IF;
+      EXECUTE format('GRANT acts_as_postgres TO %s', other);
+    END LOOP;
+  END IF;
   IF to_regrole('postgres') IS NULL THEN RETURN; END IF;
 
   IF has_logins THEN
