@@ -167,10 +167,29 @@ def test_standbys_that_a_superuser_has_paused_keep_the_primary_and_still_take_ov
         assert sql(cluster, "SELECT count(*) FROM loaded", standbys[0], **ADMIN) == rows
 
 
-def test_a_login_that_undoes_nosuperuser_warns(cluster):
-    cql(cluster, "CREATE ROLE chief WITH LOGIN = true AND SUPERUSER = true AND PASSWORD = 'of the cluster'")
-    chief = {"user": "chief", "password": "of the cluster", "dbname": "postgres"}
-    sql(cluster, "SELECT 1", **chief)
+def test_the_attribute_superuser_follows_changes_of_the_user_and_else_sql(cluster):
+    cql(cluster, "CREATE ROLE chief WITH LOGIN = true AND SUPERUSER = true AND PASSWORD = 'first'")
+    assert is_superuser(cluster, "chief", "first")
     sql(cluster, "ALTER ROLE chief NOSUPERUSER", **ADMIN)
-    assert sql(cluster, "SHOW is_superuser", **chief) == "on"
-    wait_until(lambda: any('"chief" becomes a superuser' in cluster.log(node) for node in range(3)), 10, "the warning")
+    assert not is_superuser(cluster, "chief", "first")
+    cql(cluster, "ALTER ROLE chief WITH PASSWORD = 'second'")
+    assert not is_superuser(cluster, "chief", "second")
+    for wanted in False, True, False:
+        cql(cluster, f"ALTER ROLE chief WITH SUPERUSER = {wanted}")
+        assert is_superuser(cluster, "chief", "second") == wanted
+    sql(cluster, "ALTER ROLE chief SUPERUSER", **ADMIN)
+    assert is_superuser(cluster, "chief", "second")
+
+
+def test_a_new_user_leaves_the_role_of_its_name_alone_and_gains_no_superuser(cluster):
+    sql(cluster, "CREATE USER till SUPERUSER PASSWORD 'of sql'; CREATE USER bare SUPERUSER", **ADMIN)
+    with connect(cluster, **ADMIN | {"user": "till", "password": "of sql"}) as session:
+        cql(cluster, "CREATE ROLE till WITH LOGIN = true AND PASSWORD = 'first'")
+        assert logs_in(cluster, "till", "of sql", 2, REPLICA) and not logs_in(cluster, "till", "first")
+        session.execute("SELECT 1")
+    for change in "ALTER ROLE till WITH LOGIN = false", "DROP ROLE till", "CREATE ROLE till WITH LOGIN = true AND PASSWORD = 'a'":
+        cql(cluster, change)
+        assert is_superuser(cluster, "till", "of sql")
+    cql(cluster, "ALTER ROLE till WITH PASSWORD = 'second'; CREATE ROLE bare WITH LOGIN = true AND PASSWORD = 'first'")
+    assert not logs_in(cluster, "till", "of sql")
+    assert not is_superuser(cluster, "till", "second") and not is_superuser(cluster, "bare", "first")

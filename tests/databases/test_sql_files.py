@@ -177,6 +177,19 @@ def test_a_changed_user_loses_its_sql_password(db):
         assert value(db, "SELECT rolpassword FROM pg_authid WHERE rolname = 'ada'") is None
 
 
+def test_the_users_table_of_the_last_release_gives_nobody_a_superuser(db):
+    users = {"plain": "user login 1", "chief": "superuser login 2"}
+    with db.transaction(force_rollback=True):
+        db.execute("CREATE ROLE plain SUPERUSER; CREATE ROLE chief SUPERUSER; CREATE ROLE dba SUPERUSER")
+        db.execute("CREATE TABLE cluster_users AS SELECT key::name AS name, value AS fingerprint"
+                   f" FROM json_each_text({literal(json.dumps(users))})")
+        assert value(db, sql("note_users", literal(json.dumps(users)))) == 0
+        assert rows(db, "SELECT rolname FROM pg_roles WHERE rolsuper AND rolname IN ('plain', 'chief', 'dba') ORDER BY 1") == [
+            ("chief",), ("dba",)]
+        is_promoted = [rows(db, sql("find_role", name=literal(name), fingerprint=users[name]))[0][3] for name in users]
+        assert is_promoted == [None, True]
+
+
 def test_writers_are_found_and_idle_sessions_not_cancelled(db):
     db.execute(sql("prepare_writers"))
     with db.transaction():

@@ -87,12 +87,15 @@ Task<Status> ServerEnd::before_writing(BytesView& requests) {
   co_return check_session();
 }
 
-Status ServerEnd::check_session() const {
+Status ServerEnd::check_session() {
   if (login_.wants_standby() && run_->role != Report::STANDBY)
     return fail(ErrorCode::closed, "the standby was promoted");
-  if (!login_.sql_password().empty() &&
-      fingerprint_of_user(run_->server.context.access, login_.user()) != user_fingerprint_)
-    return fail(ErrorCode::closed, "the role's password has ended");
+  if (!login_.sql_password().empty()) {
+    std::string fingerprint = fingerprint_of_user(run_->server.context.access, login_.user());
+    if (!user_fingerprint_.empty() && fingerprint != user_fingerprint_)
+      return fail(ErrorCode::closed, "the role's password may have ended");
+    user_fingerprint_ = std::move(fingerprint);
+  }
   if (missed_layouts_ != nullptr && *missed_layouts_ != missed_at_login_)
     return fail(ErrorCode::closed, "the router may have missed a change of the tables");
   const bool is_before_pause = login_.directory_epoch() < run_->paused_epoch && !login_.is_of_node();

@@ -38,7 +38,7 @@ class ServerEnd final : public Tunnels::End {
   Task<Status> before_sending(BytesView& answers) override;
   Task<Status> before_writing(BytesView& requests) override;
   Task<Status> await_slots(BytesView answers);
-  Status check_session() const;
+  Status check_session();
 
   const std::shared_ptr<ServerRun> run_;
   const proto::Login login_;
@@ -51,8 +51,8 @@ class ServerEnd final : public Tunnels::End {
   Instant next_look_at_{0};
   WriteBarrier barrier_;
   const bool has_barrier_ = !login_.wants_standby() && !login_.is_of_node();
-  const std::string user_fingerprint_ =
-      fingerprint_of_user(run_->server.context.access, login_.user());  // at the login
+  /// Of the cluster's user at the login, or when one of that name was added.
+  std::string user_fingerprint_ = fingerprint_of_user(run_->server.context.access, login_.user());
 };
 
 }  // namespace asterism::databases

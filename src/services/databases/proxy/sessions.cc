@@ -136,9 +136,9 @@ Task<Result<proto::LoginAnswer>> Sessions::prepare(ServerRun& run, proto::Login&
   // A password that was just set or revoked counts on a standby too, unless that is cut off.
   if (login.wants_standby() && login.asks_for_password() && run.server.group.has_majority())
     CO_TRY_STATUS(co_await with_timeout(role_lag_limit, run.standby.catch_up(0s)));
-  CO_TRY(const proto::SqlPassword password, co_await run.passwords.find(login.user()));
-  const Role* const user = context_.access.role(login.user());
-  const bool has_password = !password.stored().empty();
+  CO_TRY(const RoleState role, co_await run.passwords.find(login.user()));
+  const proto::SqlPassword& password = role.password;
+  const bool has_password = role.has_password();
   // Only the primary ends such sessions when the role becomes a superuser again.
   if (login.wants_standby() && has_password && context_.access.rights(login.user())->superuser)
     co_return fail(ErrorCode::unavailable, "the role of a superuser has a password of SQL");
@@ -152,13 +152,22 @@ Task<Result<proto::LoginAnswer>> Sessions::prepare(ServerRun& run, proto::Login&
   // The console does not ask. The gateway may have asked another server, or the password has changed since.
   if (login.has_sql_password() && (login.sql_password() != password.stored() || password.has_expired()))
     co_return fail(ErrorCode::invalid_argument, "the role has another password in PostgreSQL, or it has expired");
+  // Views and queries of streams show no password, and whoever may add users could choose the name of any role.
+  if (!login.has_sql_password() && role.is_older && context_.access.role(login.user()) != nullptr)
+    co_return fail(ErrorCode::invalid_argument,
+                   "PostgreSQL's role {0} is older than the cluster's user, and has its own password: asterism user "
+                   "passwd {0} ends that password, and gives the role to the user",
+                   login.user());
   if (login.replicates() && login.user() != node_user)
     CO_TRY_STATUS(co_await run.common_role.check_replication(login.user()));
   if (has_password) login.set_is_superuser(false);
   if (run.common_role.is_superuser()) login.set_is_superuser(true);
   // DROP DATABASE needs a session in another one.
   if (run.primary.disks().is_refusing() && login.database() != common_name) login.set_creates_database(false);
-  CO_TRY_STATUS(co_await run.catalog.prepare(login, has_named_role || (has_password && user == nullptr)));
+  CO_TRY_STATUS(co_await run.catalog.prepare(login, has_named_role || role.keeps_attribute(login.is_superuser())));
+  const bool is_of_user = has_sql_passwords(context_) && login.user() != node_user;
+  if (is_of_user && !login.wants_standby() && role.is_promoted != login.is_superuser())
+    CO_TRY_STATUS(co_await run.passwords.note_promotion(login.user(), login.is_superuser()));
   for (const proto::Setting& setting : run.server.group.known().settings())
     if (std::ranges::count(tcp_setting_names, setting.name()) > 0) *answer.add_tcp_settings() = setting;
   co_return answer;

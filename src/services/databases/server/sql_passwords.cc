@@ -19,20 +19,28 @@ std::string fingerprint_of_user(const AccessState& access, std::string_view name
                      user->login ? "login" : "nologin", to_hex(sha256(password)));
 }
 
-Task<Result<proto::SqlPassword>> SqlPasswords::find(std::string role) {
-  proto::SqlPassword password;
+Task<Result<RoleState>> SqlPasswords::find(std::string role) {
   // No client may log in as the node, whatever a superuser has set.
-  if (!has_sql_passwords(context_) || role == node_user) co_return password;
-  // The primary may not have ended the password yet, or this standby has not replayed that.
-  const std::string question = fmt::format(
-      "SELECT rolpassword, rolvaliduntil < now() FROM (SELECT) one LEFT JOIN pg_authid ON rolname = {0} "
-      "AND coalesce((SELECT fingerprint FROM public.cluster_users WHERE name = {0}), '') = '{1}'",
-      in_quotes(role, '\''), fingerprint_of_user(context_.access, role));
-  const Result<TextRow> found = co_await catalog_.ask(question, 2);
+  if (!has_sql_passwords(context_) || role == node_user) co_return RoleState();
+  const std::string question = fmt::format(sql::find_role, fmt::arg("name", in_quotes(role, '\'')),
+                                           fmt::arg("fingerprint", fingerprint_of_user(context_.access, role)));
+  const Result<TextRow> found = co_await catalog_.ask(question, 6);
   if (!found) co_return fail(ErrorCode::unavailable, "the server cannot tell passwords yet: {}", found.error().message);
-  password.set_stored((*found)[0]);
-  password.set_has_expired((*found)[1] == "t");
-  co_return password;
+  const TextRow& row = *found;
+  RoleState state{
+      .exists = row[2] == "t", .is_promoted = row[3] == "t", .is_noted = row[4] == "t", .is_older = row[5] == "t"};
+  state.password.set_stored(row[0]);
+  state.password.set_has_expired(row[1] == "t");
+  co_return state;
+}
+
+Task<Status> SqlPasswords::note_promotion(std::string role, bool is_promoted) {
+  const std::string text = fmt::format(
+      "UPDATE public.cluster_users SET promoted_role = (SELECT oid FROM pg_authid WHERE rolname = name AND {}) "
+      "WHERE name = {}",
+      is_promoted, in_quotes(role, '\''));
+  CO_TRY_STATUS(co_await catalog_.ask(text, 0));
+  co_return Status();
 }
 
 std::string SqlPasswords::list_users() const {

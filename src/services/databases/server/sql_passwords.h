@@ -1,8 +1,9 @@
-// The passwords that roles get by SQL. A password ends when the cluster user with the role's name is added, changed or
-// removed. See docs/internals/databases.md#passwords.
+// The passwords that roles get by SQL, and what a change of the cluster's user means for the role of its name.
+// See docs/internals/databases.md#passwords.
 #pragma once
 
 #include "services/databases/server/catalog.h"
+#include "services/databases/state/role_state.h"
 
 namespace asterism::databases {
 
@@ -16,14 +17,16 @@ class SqlPasswords {
  public:
   SqlPasswords(Postmaster& server, Catalog& catalog) : server_(server), catalog_(catalog) {}
 
-  /// Returns the password that is in effect for the role. Errors: unavailable.
-  Task<Result<proto::SqlPassword>> find(std::string role);
+  /// Without logins, and for the node's own role, the state is empty. Errors: unavailable.
+  Task<Result<RoleState>> find(std::string role);
 
   // Only the primary calls the methods below.
   /// Whether catch_up() must run before the server gets a statement, which may set a password.
   bool is_behind() const { return has_sql_passwords(context_) && tried_version_ != context_.access.version(); }
   /// Ends the passwords of the users that have changed. After a failure it does nothing until run() tries again.
   Task<void> catch_up();
+  /// Sets RoleState::is_promoted.
+  Task<Status> note_promotion(std::string role, bool is_promoted);
   /// Calls catch_up() periodically, and retries after a failure. Never ends.
   Task<Status> run();
 
