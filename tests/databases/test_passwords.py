@@ -1,12 +1,14 @@
 """Passwords that roles get by SQL, beside those of the cluster's users (docs/services/databases/settings.md#logins)."""
 
 import hashlib
+import os
+import subprocess
 
 import psycopg
 import pytest
 
 from cluster import OTHER_PORT_OFFSET, Cluster, command, wait_until
-from databases import REPLICA, connect, must, settled, sql
+from databases import PROGRAMS, REPLICA, connect, must, settled, sql
 
 pytestmark = [pytest.mark.quick(seconds=20), pytest.mark.needs("databases")]
 
@@ -59,6 +61,13 @@ def test_a_role_of_sql_logs_in_everywhere_until_it_expires(cluster):
         logs_in(cluster, "shop", "second")
     sql(cluster, "DROP ROLE shop", **ADMIN)
     assert not logs_in(cluster, "shop", "second")
+
+
+def test_a_copy_by_pg_basebackup_trusts_nobody(cluster, tmp_path):
+    node = cluster.nodes[0]
+    subprocess.run([PROGRAMS / "pg_basebackup", "-h", node["address"], "-p", str(node["postgresql"]), "-U", "admin", "-c", "fast",
+                    "--no-sync", "-D", tmp_path / "copy"], env=os.environ | {"PGPASSWORD": ADMIN["password"]}, check=True)
+    assert {line.split()[-1] for line in (tmp_path / "copy/pg_hba.conf").read_text().splitlines()} == {"scram-sha-256"}
 
 
 def test_a_password_of_md5_logs_in(cluster):

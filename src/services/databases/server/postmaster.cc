@@ -15,6 +15,9 @@ namespace asterism::databases {
 /// Of what the node's log repeats of PostgreSQL's.
 static constexpr size_t logged_line_bytes_max = 500, logged_lines_per_second = 10, logged_lines_at_once = 100;
 
+/// Servers of the last release read the pg_hba.conf of the base backup from which they were built.
+static constexpr FeatureLevel own_hba_feature_level = 20;
+
 ServerPrograms* server_programs(const ServiceContext& context) {
   auto* programs = dynamic_cast<ServerPrograms*>(context.programs);
   return programs != nullptr && programs->is_installed(server_path(context.settings)) ? programs : nullptr;
@@ -128,7 +131,8 @@ Task<Status> Postmaster::start() {
 /// The variables of script::configure.
 std::vector<std::string> Postmaster::wanted_settings() const {
   const bool has_small_disk = is_small_disk(context.member.log_files.reserve().bytes());
-  return {"SETTINGS=" + settings_file(group.known(), has_small_disk),
+  const bool guards_copies = context.logins != nullptr && context.member.cluster.level() >= own_hba_feature_level;
+  return {"SETTINGS=" + settings_file(group.known(), has_small_disk), fmt::format("GUARDS_COPIES={}", guards_copies),
           "DUTY=" + duty_file(duty_) + library_path_line(group.known()) +
               (thrift_.removes_wal ? "wal_recycle = off\n" : "") +
               (thrift_.rests_autovacuum ? "autovacuum = off\n" : "")};

@@ -3,11 +3,12 @@
 
 flock 9
 chmod 500 "$PGDATA/pg_tblspc" # CREATE TABLESPACE must fail: no other server could replay it
+printf 'local all all trust\nlocal replication all trust\n' >"$PGHOST/hba.conf" # the node has checked the login
 {
   until memory=$(sed -n 7p "$PGDATA/postmaster.pid") && [ -n "$memory" ]; do sleep 0.02; done
   ipcrm -m "${memory##* }"
 } 2>/dev/null &
-exec postgres --listen_addresses= --unix_socket_directories="$PGHOST" \
+exec postgres --listen_addresses= --unix_socket_directories="$PGHOST" --hba_file="$PGHOST/hba.conf" \
   --synchronous_standby_names=asterism_synchronous_standby --primary_conninfo=host=/proc/self/fd/9 \
   --wal_keep_size=16MB --wal_level=logical --max_wal_senders=64 --max_replication_slots=64 \
   --wal_sender_timeout=0 --wal_receiver_status_interval=1s \
