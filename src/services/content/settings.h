@@ -39,12 +39,12 @@ inline constexpr ServiceSetting ipfs_dnslinks{
     .option = "--ipfs-dnslinks",
     .help = "DNSLink names and their paths, as NAME:/ipfs/CID,… (none: nodes never ask the DNS)"};
 
-inline constexpr ServiceSetting ipfs_unpinned_minutes{.name = "ipfs_unpinned_minutes",
-                                                      .type = ServiceSetting::Type::number,
-                                                      .standard = "1440",
-                                                      .least = 1,
-                                                      .most = 5'256'000,
-                                                      .option = "--ipfs-unpinned-minutes",
-                                                      .help = "How long blocks that no pin needs are kept (1440)"};
+inline constexpr ServiceSetting ipfs_unpinned_minutes{
+    .name = "ipfs_unpinned_minutes",
+    .type = ServiceSetting::Type::number,
+    .least = 1,
+    .most = 5'256'000,
+    .option = "--ipfs-unpinned-minutes",
+    .help = "How long blocks that no pin needs are kept (until ipfs gc)"};
 
 }  // namespace asterism::content

@@ -29,7 +29,9 @@ class ContentService final : public Service {
   }
 
   void start() override {
-    const std::chrono::minutes kept(context_.settings.number(ipfs_unpinned_minutes).value_or(0));
+    const std::optional<Duration> kept = context_.settings.number(ipfs_unpinned_minutes).transform([](auto minutes) {
+      return Duration(std::chrono::minutes(minutes));
+    });
     repository_.store.run(
         collect_in_background(repository_.store, kept, [this] { return touch_named(repository_.store); }));
     const auto peers = parse_peers(context_.settings.text(ipfs_peers));

@@ -117,17 +117,19 @@ Task<Status> collect_all(Store& store, TellCollected tell) {
   co_return co_await remove_unused_packs(store);
 }
 
-Task<void> collect_in_background(Store& store, Duration kept, std::function<Task<Status>()> touch_wanted) {
+Task<void> collect_in_background(Store& store, std::optional<Duration> kept,
+                                 std::function<Task<Status>()> touch_wanted) {
   constexpr Duration look_every = 1min;
   for (WasteWatch waste;;) {
     co_await sleep_for(look_every);
     co_await store.context().member.local_groups.between_entries(store.group().id());
     if (!store.group().is_leader()) continue;
-    const WallTime before{store.context().clock.wall_now().us - kept / 1us};
+    // Even if no block is that old, a collection ends abandoned sessions and removes unused packs.
+    const WallTime before{kept ? store.context().clock.wall_now().us - *kept / 1us : 0};
     Status done;
     if (store.context().clock.is_trusted() && store.has_garbage(before)) {
       done = co_await touch_wanted();
-      if (done) done = co_await expire(store, before, kept);
+      if (done) done = co_await expire(store, before, kept.value_or(0s));
     }
     if (done) done = co_await waste.look(store);
     if (!done) store.context().log.warning("unpinned blocks were not collected: {}", done.error().message);

@@ -11,8 +11,9 @@ using TellCollected = std::function<Task<Status>(std::vector<Multihash>)>;
 /// Errors: those of Store and of FileAccess.
 Task<Status> collect_all(Store& store, TellCollected tell);
 
-/// Runs for ever: while this node leads the group, it collects what has been unused for so long, and rewrites
-/// sparse packs. `touch_wanted` runs before each collection.
-Task<void> collect_in_background(Store& store, Duration kept, std::function<Task<Status>()> touch_wanted);
+/// Runs for ever: while this node leads the group, it collects what has been unused for `kept`, and rewrites
+/// sparse packs. Without `kept`, no block expires. `touch_wanted` runs before each collection.
+Task<void> collect_in_background(Store& store, std::optional<Duration> kept,
+                                 std::function<Task<Status>()> touch_wanted);
 
 }  // namespace asterism::content
