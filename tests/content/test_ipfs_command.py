@@ -101,7 +101,7 @@ def test_a_history_keeps_hidden_files_and_leaves_a_users_pin(cluster, tmp_path):
     for text in "first", "second":
         (tmp_path / ".note").write_text(text)
         must(cluster, "fs", "put", "-f", tmp_path / ".note", "/docs/")
-        versions.append(must(cluster, "ipfs", "commit", "-Q", "/docs"))
+        versions.append(must(cluster, "ipfs", "commit", "-QH", "/docs"))
         if text == "first":
             must(cluster, "ipfs", "pin", "add", "-n", "release", versions[0])
     assert [must(cluster, "ipfs", "cat", path) for path in ("/docs~1/.note", "/docs/.note")] == ["first", "second"]
@@ -115,6 +115,20 @@ def test_a_history_keeps_hidden_files_and_leaves_a_users_pin(cluster, tmp_path):
     assert len(must(cluster, "ipfs", "log", "/docs").splitlines()) == 1
 
 
+def test_a_commit_publishes_no_secret_unasked(cluster, tmp_path):
+    (tmp_path / "text").write_text("text")
+    for name in "index.html", ".env", "keys/key.pem":
+        must(cluster, "fs", "put", tmp_path / "text", f"/secrets/{name}")
+    for path, mode in ("/secrets/keys/key.pem", "640"), ("/secrets/keys", "700"):
+        must(cluster, "fs", "chmod", mode, path)
+        for words in ["commit"], ["add", "--cluster"]:
+            assert f"the mode of {path} keeps others" in refusal(cluster, *words, "/secrets")
+    version = must(cluster, "ipfs", "commit", "-Q", "--private", "/secrets")
+    assert must(cluster, "ipfs", "cat", f"{version}/tree/keys/key.pem") == "text"
+    assert ".env" not in must(cluster, "ipfs", "ls", f"{version}/tree")
+    assert must(cluster, "ipfs", "add", "--cluster", "-Q", "--private", "/secrets")
+
+
 def test_a_checkout_keeps_what_commits_have_left_out(cluster, tmp_path):
     def write(*paths):
         (tmp_path / "text").write_text("text")
@@ -125,13 +139,13 @@ def test_a_checkout_keeps_what_commits_have_left_out(cluster, tmp_path):
         return must(cluster, "ipfs", "checkout", "-f", *arguments).splitlines()[:-1]
 
     write("index", "logs")
-    must(cluster, "ipfs", "commit", "/app")
+    must(cluster, "ipfs", "commit", "/app", "--hidden")
     write(".draft")
     assert checkout("/app", "/app") == ["removed /app/.draft"]
     write(".env")
-    must(cluster, "ipfs", "commit", "/app", "--no-hidden")  # the same tree
+    must(cluster, "ipfs", "commit", "/app")  # the same tree
     write("new/page", "new/deep/.key", "plain/page")
-    must(cluster, "ipfs", "commit", "/app", "--no-hidden")
+    must(cluster, "ipfs", "commit", "/app")
     assert checkout("/app~1", "/app") == ["removed /app/new/page", "removed /app/plain", "kept /app/.env",
                                           "kept /app/new/deep/.key"]
     assert must(cluster, "ipfs", "status", "/app").split() == ["removed", "/app/new/page", "removed", "/app/plain"]

@@ -35,9 +35,13 @@ class FileAccess {
   struct Info {
     bool directory = false;
     uint64_t bytes = 0;
-    uint64_t id = 0;       // never used again, and kept when renamed
-    uint64_t version = 0;  // of a file's content: each change makes another
-    bool operator==(const Info&) const = default;
+    uint64_t id = 0;          // never used again, and kept when renamed
+    uint64_t version = 0;     // of a file's content: each change makes another
+    bool is_private = false;  // its mode keeps others than its owner and group from reading it
+    /// Whether it is the same file with the same content.
+    bool operator==(const Info& other) const {
+      return directory == other.directory && bytes == other.bytes && id == other.id && version == other.version;
+    }
   };
   struct Page {
     std::vector<std::pair<std::string, Info>> entries;  // by name; regular files and directories only

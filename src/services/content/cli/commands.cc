@@ -40,8 +40,8 @@ class IpfsCommand {
     app_->add_option(names, options_->passed[as ? as : names.substr(names.rfind("--") + 2)], help);
     return *this;
   }
-  IpfsCommand& passed_flag(const char* names, const char* help, const char* as, const char* value = "true") {
-    app_->add_flag_callback(names, [options = options_, as, value] { options->passed[as] = value; }, help);
+  IpfsCommand& passed_flag(const char* names, const char* help, const char* as) {
+    app_->add_flag_callback(names, [options = options_, as] { options->passed[as] = "true"; }, help);
     return *this;
   }
   IpfsCommand& flag(const char* names, bool IpfsOptions::* member, const char* help) {
@@ -89,6 +89,7 @@ void add_ipfs_transfers(CLI::App& ipfs, Chosen& chosen) {
       .flag("-r,--recursive", &IpfsOptions::recursive, "Take directories")
       .flag("--cluster", &IpfsOptions::from_cluster, "The paths are those of the cluster's files, which are not copied")
       .flag("-H,--hidden", &IpfsOptions::hidden, "Also take names that begin with a dot")
+      .passed_flag("--private", "With --cluster: also entries whose mode keeps others from reading them", "private")
       .passed("--pin-name", "The name of the pin")
       .passed_flag("-w,--wrap-with-directory", "Put the files into one directory", "wrap-with-directory")
       .passed_flag("-n,--only-hash", "Store nothing", "only-hash")
@@ -112,7 +113,8 @@ void add_ipfs_transfers(CLI::App& ipfs, Chosen& chosen) {
 void add_ipfs_versions(CLI::App& ipfs, Chosen& chosen) {
   add_ipfs_command(ipfs, chosen, "commit", "Publish a directory of the cluster as its next version", &IpfsRun::commit)
       .operands("path", "A directory or a file of the cluster")
-      .passed_flag("--no-hidden", "Leave out names that begin with a dot", "hidden", "false")
+      .passed_flag("-H,--hidden", "Also publish names that begin with a dot", "hidden")
+      .passed_flag("--private", "Also publish entries whose mode keeps others from reading them", "private")
       .passed("-m,--message", "What has changed")
       .passed("-k,--key", "The key whose name follows the versions (the path)")
       .imports();

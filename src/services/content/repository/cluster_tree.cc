@@ -89,6 +89,11 @@ class ClusterTreeImport {
       for (size_t place = 0; place < page.entries.size(); ++place) {
         const auto& [name, info] = page.entries[place];
         const std::string below = (path == "/" ? "" : path) + "/" + name;
+        if (info.is_private && !order_.with_private)
+          co_return fail(ErrorCode::invalid_argument,
+                         "the mode of {} keeps others from reading it, and this would publish it: move it away, change "
+                         "its mode, or give --private",
+                         below);
         Task<Result<Imported>> importing =
             info.directory ? import_directory_at(below) : import_file_at(below, info, stamps.at(place));
         CO_TRY(Imported entry, co_await std::move(importing));

@@ -16,13 +16,14 @@ struct TreeProgress {
 struct TreeImport {
   std::string path;
   ImportOptions options{};
-  bool with_hidden = false;  // names that begin with a dot
+  bool with_hidden = false;   // names that begin with a dot
+  bool with_private = false;  // entries below `path` that not everybody may read; otherwise one is an error
 };
 
 /// Puts a file of the cluster, or a directory with its regular files and directories; the caller then calls finish().
 /// It needs the caller's right to read each of them. A file of more than 64 KiB is not copied: its blocks refer to a
 /// clone. Each file is taken as it is at one moment, but not the whole tree.
-/// Errors: those of FileAccess, RequestBlocks and the importers.
+/// Errors: invalid_argument for a private entry; those of FileAccess, RequestBlocks and the importers.
 Task<Result<Imported>> import_cluster_tree(RequestBlocks& blocks, Caller caller, TreeImport order,
                                            TreeProgress& progress);
 

@@ -41,16 +41,17 @@ Task<Status> with_tree_progress(Call& call) {
   co_return co_await call.with_progress(run(), [&] { return progress_line(progress); });
 }
 
-Task<Result<Imported>> import_argument(Call& call, bool takes_hidden_usually, TreeProgress& progress) {
+Task<Result<Imported>> import_argument(Call& call, TreeProgress& progress) {
   TreeImport order{.path = without_last_slashes(call.arguments[0]),
-                   .with_hidden = call.options.flag("hidden", takes_hidden_usually)};
+                   .with_hidden = call.options.flag("hidden"),
+                   .with_private = call.options.flag("private")};
   CO_TRY(order.options, import_options_of(call.options));
   co_return co_await import_cluster_tree(call.blocks, call.caller, std::move(order), progress);
 }
 
 Task<Result<json::object>> add_cluster_tree(Call& call, TreeProgress& progress) {
   CO_TRY_STATUS(check_pin_name(call.options.text("pin-name")));
-  CO_TRY(const Imported root, co_await import_argument(call, false, progress));
+  CO_TRY(const Imported root, co_await import_argument(call, progress));
   std::vector<NewPin> pins;
   if (call.options.flag("pin", true)) pins.push_back({.cid = root.cid, .name = call.options.text("pin-name")});
   CO_TRY_STATUS(co_await call.finish(std::move(pins)));
@@ -60,11 +61,11 @@ Task<Result<json::object>> add_cluster_tree(Call& call, TreeProgress& progress) 
 Task<Result<json::object>> commit_cluster_tree(Call& call, TreeProgress& progress) {
   const std::string key = call.options.text("key", without_last_slashes(call.arguments[0]));
   CO_TRY_STATUS(co_await check_commit(call.store, call.caller, key));
-  CO_TRY(const Imported tree, co_await import_argument(call, true, progress));
+  CO_TRY(const Imported tree, co_await import_argument(call, progress));
   const Commit order{.key = key,
                      .tree = tree.cid,
                      .message = call.options.text("message"),
-                     .with_hidden = call.options.flag("hidden", true)};
+                     .with_hidden = call.options.flag("hidden")};
   CO_TRY(const Committed done, co_await commit(call.blocks, call.caller, order));
   co_return json::object{{"Version", call.cids.text(done.version.cid)},
                          {"Tree", call.cids.text(done.version.tree)},
@@ -280,7 +281,7 @@ std::span<const Command> version_commands() {
        .run = with_tree_progress<add_cluster_tree>,
        .needs = Permission::write,
        .required = "path",
-       .syntax = {.flags = "hidden,H pin",
+       .syntax = {.flags = "hidden,H private pin",
                   .texts = "pin-name",
                   .ignored = "progress,p recursive,r",
                   .unsupported = "only-hash,n wrap-with-directory,w"},
@@ -290,7 +291,7 @@ std::span<const Command> version_commands() {
        .run = with_tree_progress<commit_cluster_tree>,
        .needs = Permission::write,
        .required = "path",
-       .syntax = {.flags = "hidden,H", .texts = "message,m key,k", .ignored = "progress,p recursive,r"},
+       .syntax = {.flags = "hidden,H private", .texts = "message,m key,k", .ignored = "progress,p recursive,r"},
        .imports = true,
        .reach = Reach::cluster},
       {.name = "asterism/checkout",

@@ -11,7 +11,8 @@ FileAccess::Info info_of(const Names::Entry& entry) {
   return {.directory = entry.kind == Names::Kind::directory,
           .bytes = entry.bytes,
           .id = entry.id,
-          .version = entry.version};
+          .version = entry.version,
+          .is_private = (entry.mode & names::readable) == 0};
 }
 
 class NeighbourReader final : public FileAccess::Reader {
