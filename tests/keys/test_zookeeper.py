@@ -197,6 +197,10 @@ def test_routes_browse_the_tree(cluster):
         assert shown["acl"] == [{"scheme": "world", "id": "anyone", "permissions": "cdrwa"}]
         assert route(cluster, "show", path="/shown/a").json()["data_encoding"] == "base64"
         assert [route(cluster, "show", path=path).status_code for path in ("/none", "none")] == [404, 400]
+        client.create("/shown/secret", b"password", acl=[security.make_digest_acl("ada", "hers", all=True)])
+        client.create("/shown/near", acl=[security.make_acl("ip", "127.0.0.0/8", read=True)])
+        assert [route(cluster, action, path="/shown/secret").status_code for action in ("show", "list")] == [403, 403]
+        assert route(cluster, "show", path="/shown/near").status_code == 200
 
 
 def test_a_backup_has_all_but_the_ephemeral_znodes(cluster, tmp_path):

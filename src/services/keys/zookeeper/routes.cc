@@ -63,10 +63,8 @@ Task<Result<proto::Answer>> browse_znode(Server& server, const JsonCall& call, u
   browse.set_path(path);
   browse.set_after(call.text("after"));
   browse.set_children_max(static_cast<uint32_t>(children_max));
-  if (call.sender)
-    add_role(*browse.mutable_identities(), *call.sender);
-  else
-    add_identity(*browse.mutable_identities(), "super", "");
+  add_identity(*browse.mutable_identities(), "ip", call.request.from.host);
+  if (call.sender) add_role(*browse.mutable_identities(), *call.sender);
   const Instant deadline = server.context.executor.now() + route_limit;
   CO_TRY(const bool exists, co_await server.group.exists(deadline));
   Result<proto::Answer> answer = fail(ErrorCode::not_found, "there is no znode {}", path);
