@@ -46,8 +46,8 @@ def test_roles_log_in_and_sign_over_tls(tmp_path):
         assert code_of(orders.set_queue_attributes, Attributes={"Policy": policy}) == "InvalidAttributeValue"
         assert code_of(signed("sns", "admin").create_topic, Name="news", Attributes={"Policy": policy}) == "InvalidParameter"
         only_tls = json.dumps({"Statement": {**deny, "Condition": {"Bool": {"aws:SecureTransport": "false"}}}})
-        orders.set_queue_attributes(Attributes={"Policy": only_tls, "SqsManagedSseEnabled": "true"})
-        assert "Policy of SQS and SNS has no effect" in cluster.log(0) and "nothing is encrypted" in cluster.log(0)
+        orders.set_queue_attributes(Attributes={"Policy": only_tls})
+        assert "Policy of SQS and SNS has no effect" in cluster.log(0)
         guessing = client("sqs", cluster, key=("admin", "guessed"), authority=authority)
         assert code_of(guessing.list_queues) == "SignatureDoesNotMatch"
 

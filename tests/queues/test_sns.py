@@ -158,9 +158,17 @@ def test_subjects_and_tags_count_characters_and_a_message_may_have_any(sns, sqs)
     assert code_of(sns.publish, TopicArn=topic, Subject="é" * 101, Message="x") == "InvalidParameter"
 
 
+def test_encryption_is_refused(sqs, sns):
+    queue = Queue(sqs, "plain", SqsManagedSseEnabled="false", KmsMasterKeyId="")
+    for asked in {"KmsMasterKeyId": "alias/key"}, {"SqsManagedSseEnabled": "true"}:
+        assert code_of(sqs.create_queue, QueueName="secret", Attributes=asked) == "InvalidAttributeValue"
+        assert code_of(queue.set_queue_attributes, Attributes=asked) == "InvalidAttributeValue"
+    assert code_of(sns.create_topic, Name="secret", Attributes={"KmsMasterKeyId": "alias/key"}) == "InvalidParameter"
+
+
 def test_attributes_of_a_queue_follow_the_model(sqs):
-    dead = Queue(sqs, "model-dead", KmsMasterKeyId="alias/key")
-    assert (dead.attributes()["KmsDataKeyReusePeriodSeconds"], dead.attributes()["SqsManagedSseEnabled"]) == ("300", "false")
+    dead = Queue(sqs, "model-dead")
+    assert dead.attributes()["SqsManagedSseEnabled"] == "false"
     policy = {"deadLetterTargetArn": dead.arn, "maxReceiveCount": 3}
     assert json.loads(Queue(sqs, "model", RedrivePolicy={**policy, "other": None}).attributes()["RedrivePolicy"]) == policy
     of_fifo = {"ContentBasedDeduplication": "true", "DeduplicationScope": "queue", "FifoThroughputLimit": "perQueue"}

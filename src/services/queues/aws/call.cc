@@ -97,7 +97,9 @@ Status Call::admit_attribute(BytesView name, BytesView value) const {
   Broker& broker = endpoint.broker;
   const bool encrypts =
       name == "KmsMasterKeyId" ? !value.empty() : name == "SqsManagedSseEnabled" && folded(value) == "true";
-  if (encrypts) broker.warn_once("a client of SQS or SNS has asked for encryption, but nothing is encrypted on disk");
+  if (encrypts)
+    return fail(ErrorCode::invalid_argument,
+                "Messages are not encrypted on disk: leave this attribute out, and encrypt the nodes' disks");
   if (name != "Policy" || value.empty()) return {};
   const json::object policy = parse_json_object(value).value_or(json::object());
   const json::value* listed = policy.if_contains("Statement");

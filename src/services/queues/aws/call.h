@@ -55,8 +55,8 @@ struct Call {
   /// Refuses a user who has no permission at all for it.
   Checked<void> check_visible(std::string_view kind, BytesView name) const;
   Checked<void> check_disk() const;
-  /// For an attribute of a queue or topic. Policies and encryption have no effect, which the log says. Errors:
-  /// invalid_argument, for a policy that denies something in a cluster with logins.
+  /// For an attribute of a queue or topic. A policy has no effect, which the log says. Errors: invalid_argument, for
+  /// encryption, and for a policy that denies something in a cluster with logins.
   Status admit_attribute(BytesView name, BytesView value) const;
   using UseQueue = std::function<Task<Answer>(KnownQueue&)>;
   /// With what this node knows of the request's queue. After a fault that a stale queue may explain, `use` is called

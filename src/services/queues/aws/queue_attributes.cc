@@ -235,10 +235,6 @@ Checked<void> QueueAttributes::set(const std::vector<std::pair<BytesView, BytesV
     put(name, checked);
     if (name == "RedrivePolicy") put_redrive(checked);
   }
-  if (text("SqsManagedSseEnabled") == "true" && !text("KmsMasterKeyId").empty())
-    return fault(
-        "InvalidAttributeName",
-        "You can use one type of server-side encryption (SSE) at one time. You can either enable KMS SSE or SQS SSE.");
   if (text("FifoThroughputLimit") == "perMessageGroupId" && text("DeduplicationScope") != "messageGroup")
     return fault("InvalidAttributeValue",
                  "Invalid value for the parameter FifoThroughputLimit. Reason: perMessageGroupId needs the "

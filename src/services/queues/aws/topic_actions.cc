@@ -11,7 +11,7 @@ namespace asterism::queues::aws {
 namespace {
 
 constexpr BytesView topic_tags = "x-sns-tags";
-/// Stored without a check. Those about other endpoints, encryption and IAM have no effect.
+/// Stored without a check. Those about other endpoints and IAM have no effect.
 constexpr BytesView kept_attributes[] = {"DisplayName",      "Policy",        "DeliveryPolicy",     "KmsMasterKeyId",
                                          "SignatureVersion", "TracingConfig", "FifoThroughputScope"};
 
