@@ -170,7 +170,8 @@ def test_amqp_and_stomp_have_activemqs_names_on_this_port(cluster):
     assert stomp.call("SEND", "copy", destination="/queue/left,right") is None
     assert (length(cluster, "left"), length(cluster, "right")) == (2, 2)
     assert "several queues" in stomp.call("SUBSCRIBE", destination="/queue/left.>", id="s")
-    assert Stomp(cluster).call("SEND", "plain", destination="/queue/left,right") is None
+    confirming(cluster).queue_declare("left,right", durable=True)
+    assert Stomp(cluster).call("SEND", "plain", destination="/amq/queue/left,right") is None
     assert length(cluster, "left,right") == 1
 
 

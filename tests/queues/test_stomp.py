@@ -34,9 +34,17 @@ def test_headers_that_would_give_a_wrong_result_are_refused(cluster):
     assert "browser" in str(Stomp(cluster).call("SUBSCRIBE", destination="browsed", id="s", browser="true"))
     assert "not supported" in str(Stomp(cluster).call("SEND", "x", destination="browsed", AMQ_SCHEDULED_CRON="0 * * * *"))
     assert api(cluster, "GET", "queues", "/", "browsed").json()["messages_ready"] == 1
-    client = Stomp(cluster)
-    assert client.call("SUBSCRIBE", destination="/topic/echo", id="s", no_local="true") is None
-    assert "no-local" in cluster.log(0) and client.call("UNSUBSCRIBE", id="s") is None
+    for header in "no-local", "activemq.noLocal":
+        assert "not supported" in Stomp(cluster).call("SUBSCRIBE", destination="/topic/echo", id="s", **{header: "true"})
+
+
+@pytest.mark.parametrize("subscribed, sent", [("/queue/Consumer.A.VirtualTopic.Orders", "/topic/VirtualTopic.Orders"),
+                                              ("/topic/prices.>", "/topic/prices.tea.green")])
+def test_virtual_topics_and_wildcards_of_activemq_get_their_messages(cluster, subscribed, sent):
+    reader = Stomp(cluster)
+    assert reader.call("SUBSCRIBE", destination=subscribed, id="s") is None
+    assert Stomp(cluster).call("SEND", "news", destination=sent) is None
+    assert reader.next_message().body == "news"
 
 
 @pytest.mark.parametrize("header, value", [("activemq.exclusive", "true"), ("x-single-active-consumer", "true"),

@@ -18,7 +18,7 @@ inline constexpr ServiceSetting activemq_names_setting{
     .type = ServiceSetting::Type::flag,
     .standard = "false",
     .option = "--activemq-names",
-    .help = "Whether ActiveMQ's wildcards and virtual topics work on the AMQP and STOMP ports too (false)"};
+    .help = "Whether ActiveMQ's wildcards and virtual topics work on the AMQP port too (false)"};
 
 inline constexpr ServiceSetting queue_groups_setting{
     .name = "queue_groups",

@@ -33,8 +33,8 @@ Status ClientLink::check() const {
 }
 
 bool ClientLink::has_activemq_names() const {
-  const auto port = broker.ports.find("openwire");
-  if (port != broker.ports.end() && port->second == own_address.port) return true;
+  for (const auto& [name, port] : broker.ports)
+    if (port == own_address.port && (name == "openwire" || name == "stomp")) return true;
   return broker.context.settings.flag(activemq_names_setting);
 }
 

@@ -55,8 +55,6 @@ Subscription Subscriptions::subscription_in(const Frame& frame) const {
 Task<void> Subscriptions::warn_of_ignored_headers(const Frame& frame, Destination source) {
   Broker& broker = link_.broker;
   if (is_true(frame.header("exclusive"))) broker.warn_once("STOMP's header exclusive has no effect");
-  if (!source.is_queue() && (is_true(frame.header("no-local")) || is_true(frame.header("activemq.noLocal"))))
-    broker.warn_once("STOMP's headers no-local and activemq.noLocal have no effect");
   if (!source.is_queue() || !is_true(frame.header("activemq.exclusive"))) co_return;
   const auto queue = co_await broker.groups.describe(queue_name(link_.session.vhost(), source.key));
   if (queue && !queue->definition().policy().single_active_consumer())
@@ -81,6 +79,11 @@ Task<Status> Subscriptions::subscribe(const Frame& frame) {
   CO_TRY(const Destination named, Destination::parse(address, kind_in(frame, "subscription-type")));
   CO_TRY(FieldTable arguments, queue_arguments(frame));
   CO_TRY(const Destination source, co_await link_.destinations.resolve(named, Permission::read, arguments));
+  // A message of STOMP does not name its connection.
+  if (!source.is_queue() && (is_true(frame.header("no-local")) || is_true(frame.header("activemq.noLocal"))))
+    co_return fail(ErrorCode::unsupported,
+                   "the headers 'no-local' and 'activemq.noLocal' are not supported: send a header that names the "
+                   "sender, and exclude it by a selector");
   co_await warn_of_ignored_headers(frame, source);
   Inbox::Consumer consumer{.tag = Bytes(id), .queue = source.key, .no_ack = mode == "auto"};
   consumer.prefetch =
