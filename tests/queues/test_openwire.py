@@ -170,13 +170,18 @@ def test_amqp_and_stomp_have_activemqs_names_on_this_port(cluster):
     assert stomp.call("SEND", "copy", destination="/queue/left,right") is None
     assert (length(cluster, "left"), length(cluster, "right")) == (2, 2)
     assert "several queues" in stomp.call("SUBSCRIBE", destination="/queue/left.>", id="s")
-    confirming(cluster).queue_declare("left,right", durable=True)
+    plain = connect_amqp1(cluster)
+    plain.create_sender("left,right").send(Message(body="plain"))
+    plain.close()
     assert Stomp(cluster).call("SEND", "plain", destination="/amq/queue/left,right") is None
-    assert length(cluster, "left,right") == 1
+    assert length(cluster, "left,right") == 2
 
 
-def test_a_setting_gives_the_names_to_older_ports(tmp_path):
+def test_a_setting_gives_the_names_to_the_port_of_amqp(tmp_path):
     cluster = Cluster(tmp_path / "data", nodes=1, port_offset=OTHER_PORT_OFFSET, openwire_port=OPENWIRE_PORT,
                       stomp_port=STOMP_PORT, activemq_names="true")
     with cluster:
-        assert Stomp(cluster).call("SEND", "x", destination="a,b") is None and length(cluster, "b") == 1
+        connection = connect_amqp1(cluster)
+        connection.create_sender("a,b").send(Message(body="x"))
+        connection.close()
+        assert length(cluster, "b") == 1

@@ -44,7 +44,7 @@ def test_virtual_topics_and_wildcards_of_activemq_get_their_messages(cluster, su
     reader = Stomp(cluster)
     assert reader.call("SUBSCRIBE", destination=subscribed, id="s") is None
     assert Stomp(cluster).call("SEND", "news", destination=sent) is None
-    assert reader.next_message().body == "news"
+    assert reader.bodies(1) == [b"news"]
 
 
 @pytest.mark.parametrize("header, value", [("activemq.exclusive", "true"), ("x-single-active-consumer", "true"),
