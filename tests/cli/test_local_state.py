@@ -1,7 +1,10 @@
 """up --init, reset, state save and state load."""
 
 import json
+import os
+import random
 import shutil
+import subprocess
 
 import pytest
 
@@ -113,6 +116,39 @@ def test_a_cluster_that_has_grown_is_reset_without_its_supervisor(tmp_path):
         assert len(json.loads(must(cluster, "status", "--json"))["nodes"]) == 2
     finally:
         command("down", "--data", cluster.data)
+
+
+def test_a_state_that_does_not_fit_is_refused_while_the_cluster_runs_on(small_disk):
+    def fill():
+        with open(small_disk / "filler", "wb") as filler:
+            filler.write(bytes(shutil.disk_usage(small_disk).free - (1 << 20)))
+
+    with Cluster(small_disk, nodes=1, services="keys") as cluster:
+        keys.connect(cluster).set("large", random.randbytes(8 << 20))
+        restarting(cluster, "state", "save", "large")
+        restarting(cluster, "reset", "--yes")
+        keys.connect(cluster).set("small", random.randbytes(2 << 20))
+        fill()
+        for words in ("save", "second"), ("load", "large"):
+            assert "MiB free" in command("state", *words, "--data", cluster.data).stderr
+        assert is_alive(cluster.nodes[0]["pid"]) and [each.name for each in (small_disk / "states").iterdir()] == ["large"]
+        (small_disk / "filler").unlink()
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="mounting needs root")
+def test_a_data_folder_that_is_a_mount_point_is_reset_and_loaded(tmp_path):
+    with Cluster(tmp_path / "data", nodes=1, services="keys") as cluster:
+        keys.connect(cluster).set("key", "saved")
+        restarting(cluster, "state", "save", "seeded")
+        folder = cluster.data / "n1/data"
+        subprocess.run(["mount", "--bind", folder, folder], check=True)
+        try:
+            restarting(cluster, "reset", "--yes")
+            assert keys.connect(cluster).exists("key") == 0
+            restarting(cluster, "state", "load", "seeded")
+            assert keys.connect(cluster).exists("key") == 1
+        finally:
+            subprocess.run(["umount", "--lazy", folder], check=True)
 
 
 def test_reset_refuses_a_node_whose_process_it_cannot_see(tmp_path):

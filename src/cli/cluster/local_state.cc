@@ -142,6 +142,7 @@ Status run_reset(const StateOptions& options) {
 Status run_state_save(const StateOptions& options) {
   if (file_exists(unfinished_path(options.data)))
     return fail(ErrorCode::invalid_argument, "the data of {} is not complete: run asterism up", options.data);
+  TRY_STATUS(check_room_to_save(options.data));
   TRY_STATUS(while_stopped(options, SIGTERM, [&] { return save_state(options.data, options.name); }));
   print_state_event(options, "state_saved", "Saved the state " + options.name);
   return {};
@@ -149,6 +150,7 @@ Status run_state_save(const StateOptions& options) {
 
 Status run_state_load(const StateOptions& options) {
   TRY_STATUS(check_state(options.data, options.name));
+  TRY_STATUS(check_room_to_load(options.data, options.name));
   TRY_STATUS(while_stopped(options, SIGKILL, [&] { return replace_data(options.data, options.name); }));
   print_state_event(options, "state_loaded", "The cluster has returned to the state " + options.name);
   return {};

@@ -1,5 +1,9 @@
 #include "cli/cluster/replacement.h"
 
+#include <sys/stat.h>
+
+#include <filesystem>
+
 #include "engine/runtime/real/core.h"
 #include "engine/runtime/real/files.h"
 #include "engine/runtime/real/system_file.h"
@@ -17,6 +21,48 @@ Status remove_trees(std::vector<std::string> paths) {
 Status copy_tree(const std::string& from, const std::string& to) {
   return run_program("/bin/cp", {"--archive", "--reflink=auto", "--no-target-directory", "--", from, to});
 }
+
+/// The folder itself stays, since it may be a mount point. A missing one is empty.
+Status empty_folder(const std::string& folder) {
+  if (!file_exists(folder)) return {};
+  TRY(std::vector<std::string> entries, list_folder(folder));
+  std::erase(entries, "lost+found");
+  for (std::string& entry : entries) entry.insert(0, folder + "/");
+  TRY_STATUS(remove_trees(std::move(entries)));
+  return sync_folder(folder);
+}
+
+/// What the files below the folder take on disk. Those that cannot be read count for nothing.
+uint64_t disk_bytes_in(const std::string& folder) {
+  constexpr uint64_t block_bytes = 512;
+  uint64_t bytes = 0;
+  std::error_code error;
+  std::filesystem::recursive_directory_iterator each(folder, std::filesystem::directory_options::skip_permission_denied,
+                                                     error);
+  for (; !error && each != std::filesystem::end(each); each.increment(error))
+    if (struct stat found{}; ::lstat(each->path().c_str(), &found) == 0)
+      bytes += static_cast<uint64_t>(found.st_blocks) * block_bytes;
+  return bytes;
+}
+
+/// Adds up what copies will take on each file system.
+class RoomCheck {
+ public:
+  /// `bytes` is negative for what is removed first. Errors: no_space, once the sum exceeds the room of `folder`; io.
+  Status add(const std::string& folder, int64_t bytes) {
+    struct stat found{};
+    std::error_code error;
+    const uint64_t free_bytes = std::filesystem::space(folder, error).available;
+    if (error || ::stat(folder.c_str(), &found) != 0) return fail(ErrorCode::io, "{} cannot be measured", folder);
+    const int64_t needed = needed_[found.st_dev] += bytes;
+    if (needed <= static_cast<int64_t>(free_bytes)) return {};
+    return fail(ErrorCode::no_space, "the copy needs at least {} MiB more, and the disk of {} has {} MiB free",
+                needed >> 20, folder, free_bytes >> 20);
+  }
+
+ private:
+  std::map<dev_t, int64_t> needed_;
+};
 
 std::string folder_in_state(const std::string& state_folder, const NodeConfig& node) {
   return fmt::format("{}/{}-{}", state_folder, node.id, node.name);
@@ -49,13 +95,43 @@ Status check_none_runs_elsewhere(const std::vector<NodeConfig>& firsts) {
   return {};
 }
 
+Status check_room_to_save(const std::string& data) {
+  TRY(const std::vector<NodeConfig> firsts, nodes_of_cluster(data));
+  const std::string target = file_exists(states_folder(data)) ? states_folder(data) : data;
+  RoomCheck room;
+  TRY_STATUS(room.add(target, -static_cast<int64_t>(disk_bytes_in(states_folder(data) + "/.draft"))));
+  for (const NodeConfig& node : with_further_nodes(firsts))
+    TRY_STATUS(room.add(target, static_cast<int64_t>(disk_bytes_in(node.data_folder + "/data"))));
+  return {};
+}
+
+Status check_room_to_load(const std::string& data, const std::string& name) {
+  TRY(const std::vector<NodeConfig> firsts, nodes_of_cluster(data));
+  const std::vector<NodeConfig> nodes = with_further_nodes(firsts);
+  const auto target_of = [](const NodeConfig& node) {
+    return file_exists(node.data_folder + "/data") ? node.data_folder + "/data" : node.data_folder;
+  };
+  RoomCheck room;
+  for (const NodeConfig& node : nodes)
+    TRY_STATUS(room.add(target_of(node), -static_cast<int64_t>(disk_bytes_in(node.data_folder + "/data"))));
+  for (const NodeConfig& node : nodes) {
+    const uint64_t saved_bytes = disk_bytes_in(folder_in_state(states_folder(data) + "/" + name, node));
+    TRY_STATUS(room.add(target_of(node), static_cast<int64_t>(saved_bytes)));
+  }
+  return {};
+}
+
 Status save_state(const std::string& data, const std::string& name) {
   TRY(const std::vector<NodeConfig> firsts, nodes_of_cluster(data));
   const std::string folder = states_folder(data) + "/" + name, draft = states_folder(data) + "/.draft";
   TRY_STATUS(remove_trees({draft}));
   TRY_STATUS(make_private_folder(draft));
-  for (const NodeConfig& node : with_further_nodes(firsts))
-    TRY_STATUS(copy_tree(node.data_folder + "/data", folder_in_state(draft, node)));
+  for (const NodeConfig& node : with_further_nodes(firsts)) {
+    const Status copied = copy_tree(node.data_folder + "/data", folder_in_state(draft, node));
+    // The nodes need the room to start again.
+    if (!copied) (void)remove_trees({draft});
+    TRY_STATUS(copied);
+  }
   TRY_STATUS(sync_file_system(draft));
   // A state that is half deleted must not have a name.
   const std::string former = states_folder(data) + "/.former";
@@ -81,10 +157,10 @@ Status replace_data(const std::string& data, const std::string& state) {
   TRY(const std::vector<NodeConfig> firsts, read_cluster(data));
   const std::vector<NodeConfig> nodes = with_further_nodes(firsts);
   TRY_STATUS(write_file(unfinished_path(data), state));
-  std::vector<std::string> old;
-  for (const NodeConfig& node : nodes)
-    for (const char* name : {"/data", "/node.served", "/node.volume"}) old.push_back(node.data_folder + name);
-  TRY_STATUS(remove_trees(std::move(old)));
+  for (const NodeConfig& node : nodes) {
+    TRY_STATUS(empty_folder(node.data_folder + "/data"));
+    TRY_STATUS(remove_trees({node.data_folder + "/node.served", node.data_folder + "/node.volume"}));
+  }
   if (state.empty()) {
     TRY_STATUS(make_all_founders(firsts));
     for (const NodeConfig& node : nodes) TRY_STATUS(sync_folder(node.data_folder));
@@ -94,6 +170,7 @@ Status replace_data(const std::string& data, const std::string& state) {
       const std::string folder = node.data_folder + "/data";
       TRY_STATUS(copy_tree(folder_in_state(states_folder(data) + "/" + state, node), folder));
       TRY_STATUS(write_file(folder + "/" + loaded_state_file, time_of_load));
+      TRY_STATUS(sync_file_system(folder));
     }
     TRY_STATUS(sync_file_system(data));
   }

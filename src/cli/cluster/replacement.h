@@ -13,6 +13,9 @@ inline std::string states_folder(const std::string& data) { return data + "/stat
 
 /// Errors: already_exists if a node runs where this process cannot signal it, as in a container.
 Status check_none_runs_elsewhere(const std::vector<NodeConfig>& firsts);
+/// These two may run while the nodes do. Errors: no_space if the copy would not fit on its disk; io.
+Status check_room_to_save(const std::string& data);
+Status check_room_to_load(const std::string& data, const std::string& name);
 /// Saves the data of all nodes as the state `name`, replacing any state of that name. Errors: io.
 Status save_state(const std::string& data, const std::string& name);
 /// Checks that the saved state can be loaded. Errors: not_found; invalid_argument if the cluster has other nodes now.
