@@ -7,6 +7,7 @@ import hashlib
 import json
 import os
 import random
+import shutil
 import threading
 import urllib.parse
 
@@ -17,12 +18,12 @@ import requests
 import shop
 import aws
 from aws import code_of
-from cluster import OTHER_PORT_OFFSET, Cluster, command, wait_until
+from cluster import OTHER_PORT_OFFSET, Cluster, await_check, command, wait_until
 from hdfs_clients import hdfs_cli
 from s3 import MIB, Endpoint, content, fs, keys, versions
 from test_mount import Mount
 
-pytestmark = pytest.mark.long(seconds=50)
+pytestmark = pytest.mark.long(seconds=70)
 
 ENABLED, SUSPENDED = ({"VersioningConfiguration": {"Status": status}} for status in ("Enabled", "Suspended"))
 
@@ -459,3 +460,46 @@ def test_lost_pieces_are_repaired_and_verify_names_what_is_beyond_repair(tmp_pat
         cluster.wait_until_ready()
         wait_until(lambda: "in bucket pieces has lost bytes" in command("verify", "--data", cluster.data).stdout, 90,
                    "verify to name the object", every=1)
+
+
+@pytest.mark.needs("streams")
+def test_the_bucket_of_iceberg_tables_is_not_converted(cluster):
+    shop.run(cluster, "sql", "-c", "CREATE TABLE sales (n int) WITH (format = 'iceberg')")
+    assert "that of Iceberg tables" in command("fs", "bucket", "iceberg", "--convert", "--data", cluster.data).stderr
+    shop.run(cluster, "sql", "-c", "CREATE TABLE more (n int) WITH (format = 'iceberg')")
+
+
+def test_a_conversion_checks_for_room(small_disk):
+    with Cluster(small_disk, nodes=1, port_offset=OTHER_PORT_OFFSET, services="files") as small:
+        s3, free = Endpoint(small).boto(), shutil.disk_usage(small_disk).free
+        s3.create_bucket(Bucket="dumps")
+        s3.put_object(Bucket="dumps", Key="large", Body=bytes(free // 2))
+        assert "disks have room for" in command("fs", "bucket", "dumps", "--convert", "--data", small.data).stderr
+        s3.delete_object(Bucket="dumps", Key="large")
+
+
+def test_lost_bytes_are_repaired_by_a_restore_and_stop_no_deletion_in_a_conversion(tmp_path):
+    with Cluster(tmp_path / "data", nodes=1, port_offset=OTHER_PORT_OFFSET, services="files") as alone:
+        s3, body = Endpoint(alone).boto(), os.urandom(MIB)
+        s3.create_bucket(Bucket="vault", ObjectLockEnabledForBucket=True)
+        older, latest = ({"Bucket": "vault", "Key": "k", "VersionId": s3.put_object(
+            Bucket="vault", Key="k", Body=body + bytes([k]), ObjectLockMode="COMPLIANCE",
+            ObjectLockRetainUntilDate=datetime.datetime(2999, 1, 1))["VersionId"]} for k in range(2))
+        shop.run(alone, "backup", tmp_path / "saved")
+        s3.put_object_legal_hold(**older, LegalHold={"Status": "ON"})
+        s3.create_bucket(Bucket="dumps")
+        s3.put_object(Bucket="dumps", Key="lost", Body=body)
+        alone.kill(0)
+        shutil.rmtree(alone.data / "n1/data/files")
+        alone.start(0)
+        await_check(alone, 2, "files")
+
+        assert "conversion has stopped" in command("fs", "bucket", "dumps", "--convert", "--data", alone.data).stderr
+        s3.delete_object(Bucket="dumps", Key="lost")
+        assert "is a flat bucket now" in fs(alone, "bucket", "dumps", "--convert") and keys(s3, "dumps") == []
+
+        shop.run(alone, "restore", tmp_path / "saved", "--directory", "/buckets/vault", "--replace")
+        assert [s3.get_object(**each)["Body"].read() for each in (older, latest)] == [body + b"\0", body + b"\1"]
+        assert content(s3, "vault", "k") == body + b"\1" and code_of(s3.delete_object, **older) == "AccessDenied"
+        assert s3.get_object_legal_hold(**older)["LegalHold"] == {"Status": "ON"}
+        await_check(alone, 0, "OK")

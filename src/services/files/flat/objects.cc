@@ -59,6 +59,18 @@ void set_content(ObjectVersion& version, const Content& content) {
   content.encode(out);
 }
 
+/// Gives a version the content of its saved copy. Its locks and tags stay as they are.
+Result<ObjectAnswer> repair(KeyVersions& key, ObjectVersion present, const ObjectVersion& saved,
+                            const Content& content) {
+  if (present.is_marker() || etag_of(present) != etag_of(saved) || present.bytes() != content.bytes())
+    return refused(ObjectAnswer::CONDITION_FAILED);
+  TRY_STATUS(key.remove(present, content));
+  set_content(present, content);
+  key.add(present);
+  TRY_STATUS(key.commit());
+  return outcome_of(present);
+}
+
 Result<ObjectAnswer> remove_version(const ObjectStep& step, KeyVersions& key, uint64_t named, WallTime now) {
   TRY(const std::optional<ObjectVersion> version, key.find(named));
   if (!version) return ObjectAnswer();  // what is not there counts as removed
@@ -200,6 +212,7 @@ Result<ObjectAnswer> Objects::push(const ObjectStep& step, KeyVersions& key, Obj
 }
 
 Result<ObjectAnswer> Objects::remove(const ObjectStep& step, WallTime now) {
+  if (step.bars_import()) TRY_STATUS(map_.write(names::key_of('X', step.bucket(), step.key()), Bytes()));
   TRY(KeyVersions key, KeyVersions::read(map_, pieces_, step.bucket(), step.key()));
   if (step.has_version()) return remove_version(step, key, step.version(), now);
   const ObjectAnswer::Refusal refusal = test_latest(step.condition(), key);
@@ -253,7 +266,7 @@ Result<ObjectAnswer> Objects::import_version(const ObjectStep& step, WallTime no
     key.changes().push_back({mark, Bytes()});
   }
   TRY(const std::optional<ObjectVersion> same, key.find(version.number()));
-  if (same) return refused(ObjectAnswer::CONDITION_FAILED);
+  if (same) return wanted.repairs() ? repair(key, *same, version, content) : refused(ObjectAnswer::CONDITION_FAILED);
   TRY(const std::optional<ObjectVersion> old_null, key.find(null_version));
   if (version.is_null() && old_null) {
     if (!wanted.replaces_null()) return refused(ObjectAnswer::CONDITION_FAILED);

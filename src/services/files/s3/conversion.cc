@@ -1,6 +1,10 @@
 #include "services/files/s3/conversion.h"
 
+#include <numeric>
+
 #include "engine/runtime/in_parallel.h"
+#include "engine/storage/disk_reserve.h"
+#include "front/service/s3_endpoint.h"
 #include "services/files/cluster/cluster_reader.h"
 #include "services/files/object_attributes.h"
 #include "services/files/s3/request.h"
@@ -10,6 +14,9 @@ namespace asterism::s3 {
 using files::proto::Answer;
 
 namespace {
+
+constexpr uint32_t keys_in_page = 200;
+constexpr size_t moved_at_once = 8;
 
 /// The object's owner and group become those of the bucket, and no directory shields it any more. So it is readable for
 /// the bucket's group, and for others, only if it was.
@@ -44,6 +51,40 @@ Task<Result<flat::ObjectVersion>> describe_moved(ClusterFiles& files, const Buck
   co_return version;
 }
 
+/// The bytes of the largest objects that can be moving at once.
+Task<Result<uint64_t>> largest_objects_bytes(Store& store, const Bucket& bucket) {
+  std::multiset<uint64_t> largest;
+  ObjectQuestion query;
+  query.mutable_list()->set_max(keys_in_page);
+  while (true) {
+    CO_TRY(const Answer page, co_await store.ask_directory(names_administrator, bucket, query, {}));
+    if (page.object().listed().empty()) co_return std::reduce(largest.begin(), largest.end());
+    for (const ObjectAnswer::Listed& object : page.object().listed()) {
+      largest.insert(object.bytes());
+      if (largest.size() > moved_at_once) largest.erase(largest.begin());
+    }
+    query.mutable_list()->set_after(page.object().listed().rbegin()->key());
+  }
+}
+
+/// An object takes its room twice while it moves.
+Task<Status> check_room(Store& store, const Bucket& bucket) {
+  CO_TRY(const Files::Summary summary, co_await store.files().summarize(administrator, bucket.path));
+  uint64_t room = 0;
+  for (const auto& [node, space] : co_await store.files().spaces()) {
+    const uint64_t reserve = std::min(DiskReserve::bytes_max, (space.free_bytes + space.used_bytes) / 8);
+    room += space.free_bytes - std::min(space.free_bytes, reserve);
+  }
+  if (summary.stored_bytes <= room || summary.bytes == 0) co_return Status();
+  CO_TRY(const uint64_t moving_bytes, co_await largest_objects_bytes(store, bucket));
+  const uint64_t needed = moving_bytes * ((summary.stored_bytes + summary.bytes - 1) / summary.bytes);
+  if (needed <= room) co_return Status();
+  co_return fail(ErrorCode::invalid_argument,
+                 "the conversion copies each object, and needs {} MiB for the largest, but the disks have room for {} "
+                 "MiB: delete something, or add a machine",
+                 needed >> 20, room >> 20);
+}
+
 }  // namespace
 
 Task<Done> move_object(Store& store, const Bucket& bucket, std::string key) {
@@ -75,6 +116,11 @@ Task<Done> move_object(Store& store, const Bucket& bucket, std::string key) {
   // A refusal means that another node has imported the key.
   if (imported.object().refusal() != ObjectAnswer::NONE) content.note_refusal();
   if (imported.object().refusal() == ObjectAnswer::CLOSED) co_return Done();
+  co_return co_await remove_from_directory(store, bucket, std::move(key));
+}
+
+Task<Done> remove_from_directory(Store& store, const Bucket& bucket, std::string key) {
+  if (!check_key(key)) co_return Done();
   ObjectStep removal;
   removal.set_key(key);
   removal.set_remove(true);
@@ -83,6 +129,12 @@ Task<Done> move_object(Store& store, const Bucket& bucket, std::string key) {
 }
 
 Task<Status> Conversions::begin(const Bucket& bucket) {
+  if (bucket.name == iceberg_bucket_of("") || bucket.name == iceberg_bucket_of(bucket.entry.owner))
+    co_return fail(ErrorCode::invalid_argument,
+                   "the bucket {} is that of Iceberg tables, which cannot be written in a flat bucket: copy your own "
+                   "objects to another one",
+                   bucket.name);
+  CO_TRY_STATUS(co_await check_room(store_, bucket));
   for (uint64_t after = 0;;) {
     CO_TRY(const std::vector<Files::Written> written, co_await store_.files().list_written(administrator, after));
     if (written.empty()) break;
@@ -117,8 +169,6 @@ Task<void> Conversions::run(std::string name) {
 }
 
 Task<Done> Conversions::move_all(const std::string& name, Progress& progress) {
-  constexpr uint32_t keys_in_page = 200;
-  constexpr size_t moved_at_once = 8;
   std::string first_key;
   while (true) {
     CO_TRY(const Bucket bucket, co_await store_.find_bucket(name));
@@ -144,7 +194,6 @@ Task<Done> Conversions::move_all(const std::string& name, Progress& progress) {
 /// The directory is empty. Imports that are still under way have the first generation, which is closed before the
 /// groups forget what they have imported.
 Task<Done> Conversions::finish(const Bucket& bucket) {
-  constexpr uint64_t generation_of_imports = 1;
   const uint64_t id = bucket.flat->id();
   CO_TRY_STATUS(co_await store_.flat().change(bucket.path, id, [](flat::FlatBucket& state) {
     state.set_generation(std::max(state.generation(), generation_of_imports + 1));

@@ -86,17 +86,25 @@ Task<Checked<Answer>> Store::take_flat(FileUser user, const Bucket& begun_in, Ob
     if (!bucket.flat || bucket.flat->id() != id) co_return no_such_bucket();
     CO_TRY_STATUS(check_flat_access(user, bucket, names::writable));
     const bool changes_key = step.has_put() || step.has_remove() || step.has_describe();
-    if (changes_key && bucket.flat->is_converting()) CO_TRY_STATUS(co_await move_object(*this, bucket, step.key()));
+    // A deletion must work when the object cannot move: the disks are full, or it has lost its bytes.
+    const bool drops_unmoved = step.has_remove() && !step.has_condition() && !step.has_version() &&
+                               bucket.flat->is_converting() && bucket.flat->generation() == generation_of_imports &&
+                               files_.context().member.cluster.level() >= flat_repairs_feature_level;
+    if (changes_key && bucket.flat->is_converting() && !drops_unmoved)
+      CO_TRY_STATUS(co_await move_object(*this, bucket, step.key()));
     files::proto::Step whole;
     whole.mutable_caller()->set_user(user.name);
     ObjectStep& sent = *whole.mutable_object() = step;
     sent.set_generation(bucket.flat->generation());
+    sent.set_bars_import(drops_unmoved);
     sent.set_versioning(bucket.flat->versioning());
     sent.set_trusted_now_us(clock.is_trusted() ? clock.wall_now().us : 0);
     for (auto& piece : *sent.mutable_pieces()) piece.set_wants_coding(bucket.wants_coding());
     address_events(files_.context().access, bucket, sent);
     if (sent.has_put()) add_default_retention(*bucket.flat, clock.wall_now(), *sent.mutable_put());
     CO_TRY(Answer answer, co_await flat_.groups().take(owner_of_pieces(bucket, step.key()), std::move(whole)));
+    if (drops_unmoved && answer.object().refusal() == ObjectAnswer::NONE)
+      CO_TRY_STATUS(co_await remove_from_directory(*this, bucket, step.key()));
     if (answer.object().refusal() != ObjectAnswer::CLOSED) co_return answer;
     CO_TRY_STATUS(co_await flat_.reopen(bucket.path, *bucket.flat));
   }

@@ -3,6 +3,7 @@
 #include "services/files/cluster/cluster_reader.h"
 #include "services/files/flat/version_walk.h"
 #include "services/files/object_attributes.h"
+#include "services/files/s3/conversion.h"
 #include "services/files/s3/request.h"
 #include "services/files/service/files_backup.h"
 
@@ -104,11 +105,30 @@ class VersionRestorer {
     co_return content;
   }
 
+  /// Whether the bucket has this version, and cannot read it.
+  Task<Result<bool>> is_damaged(const flat::ObjectVersion& version) {
+    files::proto::Question question;
+    flat::ObjectQuestion& query = *question.mutable_object();
+    query.set_bucket(bucket_.flat->id());
+    query.set_key(version.key());
+    query.mutable_get()->set_with_content(true);
+    query.mutable_get()->set_version(version.is_null() ? flat::null_version : version.number());
+    const uint32_t owner = store_.owner_of_pieces(bucket_, version.key());
+    CO_TRY(const files::proto::Answer present, co_await store_.flat().groups().ask(owner, std::move(question)));
+    CO_TRY(const std::string_view unreadable, co_await find_unreadable(store_.files(), present));
+    co_return !unreadable.empty();
+  }
+
   Task<void> import_version(flat::ObjectVersion version, std::unique_ptr<s3::NewContent> content,
                             [[maybe_unused]] Semaphore::Permit permit) {
     flat::ObjectStep step;
     *step.mutable_import_version()->mutable_version() = version;
     step.mutable_import_version()->set_replaces_null(replace_);
+    if (replace_ && store_.files().context().member.cluster.level() >= s3::flat_repairs_feature_level) {
+      const Result<bool> needs_repair = co_await is_damaged(version);
+      if (!needs_repair) status_ = fail(needs_repair.error());
+      step.mutable_import_version()->set_repairs(needs_repair.value_or(false));
+    }
     const auto imported = co_await store_.take(administrator, bucket_, version.key(), std::move(step), content.get());
     const bool is_there = !imported && imported.error().status == 412;
     const bool is_locked = !imported && imported.error().status == 403;

@@ -1,6 +1,5 @@
 #include "services/streams/iceberg/tables.h"
 
-#include "engine/base/hash.h"
 #include "engine/base/retry.h"
 #include "engine/runtime/compute.h"
 #include "front/service/s3_endpoint.h"
@@ -20,15 +19,7 @@ constexpr size_t memory_per_file_byte = 5;
 constexpr size_t folder_digits = 16;
 constexpr std::string_view folder_letters = "abcdefghijklmnopqrstuvwxyz0123456789_";
 
-/// Objects get their bucket's owner, so each owner has a bucket.
-std::string bucket_path_of(std::string_view owner) {
-  constexpr size_t shown_owner_bytes_max = 40;
-  if (owner.empty()) return "/buckets/iceberg";
-  const bool fits_bucket = owner.size() <= shown_owner_bytes_max &&
-                           owner.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789") == std::string_view::npos;
-  return fits_bucket ? fmt::format("/buckets/iceberg-{}", owner)
-                     : fmt::format("/buckets/iceberg-x-{:016x}", xxh3(owner));
-}
+std::string bucket_path_of(std::string_view owner) { return "/buckets/" + iceberg_bucket_of(owner); }
 
 /// Iceberg's tools leave a folder with such a name alone.
 std::string pointer_folder(const Home& home) { return home.folder + "/_head"; }
