@@ -3,7 +3,6 @@
 #include <numeric>
 
 #include "engine/runtime/in_parallel.h"
-#include "engine/storage/disk_reserve.h"
 #include "front/service/s3_endpoint.h"
 #include "services/files/cluster/cluster_reader.h"
 #include "services/files/object_attributes.h"
@@ -72,7 +71,7 @@ Task<Status> check_room(Store& store, const Bucket& bucket) {
   CO_TRY(const Files::Summary summary, co_await store.files().summarize(administrator, bucket.path));
   uint64_t room = 0;
   for (const auto& [node, space] : co_await store.files().spaces()) {
-    const uint64_t reserve = std::min(DiskReserve::bytes_max, (space.free_bytes + space.used_bytes) / 8);
+    const uint64_t reserve = std::min(PieceNetwork::reserve_bytes_max, (space.free_bytes + space.used_bytes) / 8);
     room += space.free_bytes - std::min(space.free_bytes, reserve);
   }
   if (summary.stored_bytes <= room || summary.bytes == 0) co_return Status();
