@@ -105,6 +105,25 @@ def refusal(cluster, *arguments):
     return done.stderr
 
 
+def test_the_locale_and_the_settings_come_along_or_the_import_is_refused(shop, original, tmp_path):
+    original.admin.execute("CREATE DATABASE sorted TEMPLATE template0 LOCALE_PROVIDER icu ICU_LOCALE 'en-US'")
+    original.run("sorted", "CREATE TABLE t AS VALUES ('apple'), ('Zebra')")
+    original.admin.execute("ALTER DATABASE sorted SET timezone = 'Asia/Tokyo'")
+    original.admin.execute("ALTER DATABASE sorted SET default_transaction_read_only = on")
+    question = "SELECT min(column1) || ' ' || current_setting('timezone') FROM t"
+    subprocess.run([PROGRAMS / "pg_dump", "-Fc", "--file", tmp_path / "archived.dump", original.url("sorted")], check=True)
+    for source, name in (original.url("sorted"), "sorted"), (tmp_path / "archived.dump", "archived"):
+        must(shop, "db", "import", source)
+        assert sql(shop, question, dbname=name) == "apple Asia/Tokyo"
+
+    other = ["import", original.url("sorted"), "--as", "unsorted"]
+    assert "--locale C.UTF-8" in refusal(shop, *other, "--locale", "xx_YY.UTF-8")
+    original.admin.execute("ALTER DATABASE sorted SET log_statement = 'all'")
+    assert "--no-settings" in refusal(shop, *other)
+    must(shop, "db", *other, "--no-settings", "--locale", "C.UTF-8")
+    assert sql(shop, question, dbname="unsorted").startswith("Zebra ")
+
+
 def test_a_running_server_is_imported_once(shop, original):
     assert content(shop, "shop") == original.run("shop", CONTENT)
     assert sql(shop, "INSERT INTO orders DEFAULT VALUES RETURNING id") == 20001

@@ -15,6 +15,7 @@
 #include "front/command/route_client.h"
 #include "front/command/run_task.h"
 #include "services/databases/cli/client_programs.h"
+#include "services/databases/cli/database_properties.h"
 #include "services/databases/cli/dump_filter.h"
 #include "services/databases/cli/following_import.h"
 #include "services/databases/cli/sharded_dump.h"
@@ -34,9 +35,9 @@ constexpr Duration first_progress_line = 1s, progress_line_every = 5s;
 struct TransferOptions {
   std::string data = default_data_folder;
   std::string user, password_file;
-  std::string database, instance;
+  std::string database, instance, locale;
   std::string outside;  // the source or target: a path, URL or conninfo
-  bool json = false, follow = false;
+  bool json = false, follow = false, no_settings = false;
 };
 
 class Transfer {
@@ -197,6 +198,52 @@ class Transfer {
     return programs_->start({"/bin/sh", "-c", script::print_dump, "sh", programs_->path_of("pg_restore"), path});
   }
 
+  /// Those of the source, as far as the options want them.
+  Task<Result<DatabaseProperties>> read_properties() {
+    std::vector<std::string> arguments{"pg_dump", "--create", "--schema-only", "--exclude-schema=*", "--encoding=UTF8"};
+    if (!server_) {
+      CO_TRY(const std::string path, absolute_path(options_.outside));
+      arguments = {"/bin/sh", "-c", script::print_database_entry, "sh", programs_->path_of("pg_restore"), path};
+    }
+    CO_TRY(const auto dump, programs_->start(std::move(arguments), server_ ? &*server_ : nullptr));
+    Bytes printed;
+    while (true) {
+      CO_TRY(const Bytes piece, co_await dump->read());
+      if (piece.empty()) break;
+      printed += piece;
+    }
+    CO_TRY(DatabaseProperties properties, DatabaseProperties::parse(printed));
+    if (!options_.locale.empty()) properties.locale = {{"locale", options_.locale}};
+    if (options_.no_settings) properties.settings.clear();
+    co_return properties;
+  }
+
+  Task<Status> create_draft(std::string draft, std::map<std::string, std::string> locale) {
+    boost::json::object creation{{"database", draft}};
+    if (!options_.instance.empty()) creation["instance"] = options_.instance;
+    if (!cluster_.user.empty()) creation["owner"] = cluster_.user;
+    for (const auto& [option, value] : locale) creation[option] = value;
+    has_created_ = true;
+    const Status created = co_await change("create", std::move(creation));
+    if (created || !folded(created.error().message).contains("locale")) co_return created;
+    co_return fail(
+        created.error().code,
+        "{}\nInstall that locale on all nodes, and restart them. Or give --locale C.UTF-8, by which text may "
+        "sort differently than at the source.",
+        created.error().message);
+  }
+
+  /// They take effect for later sessions, so not for the import's own.
+  static Task<Status> apply_settings(Psql& target, std::string draft, std::vector<std::string> settings) {
+    for (const std::string& setting : settings) {
+      const Status set = co_await target.run(fmt::format("ALTER DATABASE {} {}", draft, setting));
+      if (!set)
+        co_return fail(set.error().code, "{}\nLog in as a superuser, or give --no-settings to leave them all out.",
+                       set.error().message);
+    }
+    co_return Status();
+  }
+
   Task<Status> fill_draft(std::string draft) {
     // The first login creates the instance and the role.
     CO_TRY_STATUS(co_await programs_->connect(cluster_.connection));
@@ -207,14 +254,12 @@ class Transfer {
       step_ = "checking the source";
       CO_TRY_STATUS(co_await following_->inspect());
     }
-    boost::json::object creation{{"database", draft}};
-    if (!options_.instance.empty()) creation["instance"] = options_.instance;
-    if (!cluster_.user.empty()) creation["owner"] = cluster_.user;
-    has_created_ = true;
-    CO_TRY_STATUS(co_await change("create", std::move(creation)));
-    CO_TRY(const auto target, co_await programs_->connect(cluster_.connection.to(draft)));
-    CO_TRY(const auto source, open_source());
     step_ = "importing " + database_;
+    CO_TRY(const DatabaseProperties properties, co_await read_properties());
+    CO_TRY_STATUS(co_await create_draft(draft, properties.locale));
+    CO_TRY(const auto target, co_await programs_->connect(cluster_.connection.to(draft)));
+    CO_TRY_STATUS(co_await apply_settings(*target, draft, properties.settings));
+    CO_TRY(const auto source, open_source());
     CO_TRY_STATUS(co_await copy(*source, *target, draft));
     // This fails if the script has left a transaction open.
     co_return co_await target->run("DISCARD ALL");
@@ -387,6 +432,8 @@ void add_transfer_commands(CLI::App& db, Chosen& chosen) {
   in.add_option("source", options->outside, "A URL, a conninfo, or a file of pg_dump")->required();
   in.add_option("--as", options->database, "The new database's name (that of the source's database or file)");
   in.add_option("--instance", options->instance, "The instance that gets it (main)");
+  in.add_option("--locale", options->locale, "The new database's locale, such as C.UTF-8 (that of the source)");
+  in.add_flag("--no-settings", options->no_settings, "Leave out what ALTER DATABASE has set at the source");
   in.add_flag("--follow", options->follow, "Apply the server's later writes too, until Ctrl-C");
   add_transfer_options(in, *options);
   in.footer(

@@ -15,6 +15,9 @@ inline constexpr const char* node_database = "asterism_node";
 inline constexpr size_t identifier_bytes_max = 63;
 /// The role of clients without logins that name no other, and the database that tools expect.
 inline constexpr const char* common_name = "postgres";
+/// The options of CREATE DATABASE that choose its locale. The route /databases/create has a member for each.
+inline constexpr std::string_view locale_options[] = {"locale",     "lc_collate", "lc_ctype",      "locale_provider",
+                                                      "icu_locale", "icu_rules",  "builtin_locale"};
 /// Of the connection that counts as the synchronous standby. A subscriber would be taken for it by the same name.
 inline constexpr const char* synchronous_name = "asterism_synchronous_standby";
 /// Within the instance's folder: where the server listens, and where the node listens for it as a standby.

@@ -109,13 +109,19 @@ Task<Result<json::object>> serve_create(RouteParts parts, JsonCall& call) {
                    common_name);
   if (owner.size() > identifier_bytes_max || owner.contains('\0') || owner.contains('/'))
     co_return fail(ErrorCode::invalid_argument, "{} is no name of a role", owner);
+  std::string locale;
+  for (const std::string_view option : locale_options)
+    if (call.body.contains(option)) locale += fmt::format(" {} {}", option, in_quotes(call.text(option), '\''));
+  if (locale.contains('\0') || (!locale.empty() && call.body.contains("shards")))
+    co_return fail(ErrorCode::invalid_argument, "a locale has no NUL, and a new database with shards has C.UTF-8");
+  if (!locale.empty()) locale += " TEMPLATE template0";
   if (call.body.contains("shards")) co_return co_await create_shards(parts, call, chosen.directory, owner);
   CO_TRY_STATUS(check_no_shard(*chosen.directory, chosen.group->number, "another database"));
   const std::string role = in_quotes(owner, '"');
   const std::string add_role = fmt::format("BEGIN CREATE USER {}; EXCEPTION WHEN duplicate_object THEN END", role);
   CO_TRY_STATUS(co_await execute(parts, *chosen.group, "DO " + in_quotes(add_role, '\'')));
   co_return co_await take_name(parts, chosen, name,
-                               fmt::format("CREATE DATABASE {} OWNER {}", in_quotes(name, '"'), role));
+                               fmt::format("CREATE DATABASE {} OWNER {}{}", in_quotes(name, '"'), role, locale));
 }
 
 Task<Result<json::object>> serve_rename(RouteParts parts, JsonCall& call) {
@@ -306,6 +312,8 @@ std::vector<ServiceRoute> database_routes(RouteParts parts) {
     });
   };
   const JsonMember instance{"instance", text}, database{"database", text};
+  std::vector<JsonMember> members_of_create{database, instance, {"owner", text}, {"shards", number}};
+  for (const std::string_view option : locale_options) members_of_create.push_back({option, text});
   return {
       route({.path = "/databases/list"}, serve_list),
       route({.path = "/databases/queries", .members = {instance}}, serve_queries),
@@ -314,7 +322,7 @@ std::vector<ServiceRoute> database_routes(RouteParts parts) {
              .act = {.words = "CANCEL QUERY", .subjects = {"instance", "pid"}}},
             serve_cancel_query),
       route({.path = "/databases/create",
-             .members = {database, instance, {"owner", text}, {"shards", number}},
+             .members = members_of_create,
              .act = {.words = "CREATE DATABASE", .subjects = {"database", "instance"}}},
             serve_create),
       route({.path = "/databases/rename",
