@@ -185,13 +185,15 @@ def test_all_obstacles_are_named_beforehand(cluster):
     with postgresql() as plain:
         plain.execute("""CREATE USER weak; CREATE UNLOGGED TABLE cache (n int); CREATE TABLE notes AS SELECT 1 AS n;
             UPDATE notes SET n = 2; SELECT lo_create(4711); ALTER TABLE notes ENABLE ROW LEVEL SECURITY;
+            CREATE TABLE sums (n int, twice int GENERATED ALWAYS AS (2 * n) STORED PRIMARY KEY);
+            CREATE TABLE tails (twice int REFERENCES sums) PARTITION BY LIST (twice);
             SELECT pg_stat_force_next_flush()""")
         done = command("db", "import", f"host={plain.info.host} user=weak dbname=postgres", "--as", "refused", "--follow",
                        "--data", cluster.data, timeout=120)
         assert done.returncode == 1 and plain.execute(LEFT_AT_SOURCE).fetchone() == (0,)
     for cause in ("wal_level is replica", "ALTER ROLE weak REPLICATION", "may not create a publication", "4711",
                   "does not own: public.cache, public.notes", "not replicated: public.cache", "DELETE: public.notes",
-                  "BYPASSRLS"):
+                  "BYPASSRLS", "which is not replicated: public.sums.", "foreign key: tails_twice_fkey on public.tails."):
         assert cause in done.stderr
     assert "running server" in command("db", "import", __file__, "--follow", "--data", cluster.data).stderr
 

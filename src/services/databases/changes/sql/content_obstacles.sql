@@ -7,6 +7,15 @@ FROM tables WHERE relpersistence = 'u'
 UNION ALL SELECT 'Tables without a usable replica identity have had an UPDATE or DELETE', oid::regclass::text,
   'Add a primary key, or run ALTER TABLE ... REPLICA IDENTITY FULL if all columns have an equality, which json lacks'
 FROM tables WHERE NOT has_identity AND pg_stat_get_tuples_updated(oid) + pg_stat_get_tuples_deleted(oid) > 0
+UNION ALL SELECT 'The replica identity has a generated column, which is not replicated', oid::regclass::text,
+  'Run ALTER TABLE ... REPLICA IDENTITY USING INDEX with a unique index of other columns'
+FROM tables WHERE EXISTS (
+  SELECT FROM pg_class own JOIN pg_index ON indrelid = own.oid JOIN pg_attribute ON attrelid = own.oid
+  WHERE own.oid = tables.oid AND attgenerated <> '' AND attnum = ANY ((indkey::int2[])[0:indnkeyatts - 1]) AND
+    CASE relreplident WHEN 'i' THEN indisreplident WHEN 'n' THEN false ELSE indisprimary END)
+UNION ALL SELECT 'The copy could not repeat a TRUNCATE, because a partitioned table has a foreign key',
+  format('%I on %s', conname, conrelid::regclass), 'Drop it, and add it again in the copy'
+FROM pg_constraint JOIN pg_class ON pg_class.oid = conrelid WHERE contype = 'f' AND relkind = 'p' AND conparentid = 0
 UNION ALL SELECT 'Triggers would fire again in the copy', format('%I on %s', tgname, tgrelid::regclass),
   'Run ALTER TABLE ... ENABLE TRIGGER, without ALWAYS or REPLICA'
 FROM pg_trigger WHERE tgenabled IN ('A', 'R') AND tgrelid IN (SELECT oid FROM tables)
