@@ -18,7 +18,7 @@ SCHEMA_PARTS = ["shard_layout", "shard_commits", "shard_references", "shard_dist
 DATABASE_NUMBERS = itertools.count()
 
 
-def sql(name, *arguments, **named):
+def sql(name, /, *arguments, **named):
     """The file as the build embeds it. With arguments its placeholders are filled, which Python writes as fmt does."""
     text = re.sub(r"\A(--.*\n)*", "", FILES[name].read_text()).removesuffix("\n")
     return text.format(*arguments, **named) if arguments or named else text

@@ -17,7 +17,8 @@ BEGIN
   -- Until this note, the clients of all roles have acted as postgres, which owns what they have created.
   INSERT INTO public.known_databases VALUES ('/roles log in as themselves') ON CONFLICT DO NOTHING;
   IF FOUND AND NOT has_logins THEN
-    FOR other IN SELECT oid FROM pg_authid WHERE rolname !~ '^(pg_|asterism/|(acts_as_)?postgres$)' LOOP
+    FOR other IN SELECT oid FROM pg_authid
+        WHERE rolname NOT IN ('postgres', 'acts_as_postgres', current_user) AND rolname !~ '^(pg_|asterism/)' LOOP
       IF to_regrole('acts_as_postgres') IS NULL THEN CREATE ROLE acts_as_postgres; END IF;
       EXECUTE format('GRANT acts_as_postgres TO %s', other);
     END LOOP;
