@@ -9,7 +9,7 @@ using testing::Pair;
 
 TEST(DatabaseProperties, TheLocaleAndTheSettingsAreRead) {
   const DatabaseProperties found = DatabaseProperties::parse(R"sql(-- Name: it's; Type: DATABASE
-CREATE DATABASE "a SET b" WITH TEMPLATE = template0 ENCODING = 'LATIN1' LOCALE_PROVIDER = icu LOCALE = 'C' ICU_RULES = '&a''b';
+CREATE DATABASE "a SET b" WITH TEMPLATE = template0 LOCALE_PROVIDER = icu LOCALE = 'C' ICU_RULES = '&a''b';
 \connect -reuse-previous=on "dbname='a SET b'"
 COMMENT ON DATABASE "a SET b" IS 'first
 ALTER DATABASE x SET role TO postgres;';

@@ -5,14 +5,14 @@
 namespace asterism {
 namespace {
 
-constexpr uint16_t neighbour_directory_mode = 0755, neighbour_private_mode = 0700;
+constexpr uint16_t neighbour_directory_mode = 0755, neighbour_private_mode = 0700, others_may_read = 04;
 
 FileAccess::Info info_of(const Names::Entry& entry) {
   return {.directory = entry.kind == Names::Kind::directory,
           .bytes = entry.bytes,
           .id = entry.id,
           .version = entry.version,
-          .is_private = (entry.mode & names::readable) == 0};
+          .is_private = (entry.mode & others_may_read) == 0};
 }
 
 class NeighbourReader final : public FileAccess::Reader {
