@@ -34,14 +34,14 @@ Status empty_folder(const std::string& folder) {
 
 /// What the files below the folder take on disk. Those that cannot be read count for nothing.
 uint64_t disk_bytes_in(const std::string& folder) {
-  constexpr uint64_t block_bytes = 512;
+  constexpr uint64_t stat_block_bytes = 512;
   uint64_t bytes = 0;
   std::error_code error;
   std::filesystem::recursive_directory_iterator each(folder, std::filesystem::directory_options::skip_permission_denied,
                                                      error);
   for (; !error && each != std::filesystem::end(each); each.increment(error))
     if (struct stat found{}; ::lstat(each->path().c_str(), &found) == 0)
-      bytes += static_cast<uint64_t>(found.st_blocks) * block_bytes;
+      bytes += static_cast<uint64_t>(found.st_blocks) * stat_block_bytes;
   return bytes;
 }
 
