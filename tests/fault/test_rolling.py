@@ -68,7 +68,7 @@ def test_a_drained_node_closes_the_ports_of_all_services_and_the_others_serve_on
         first = cluster.nodes[0]
         ports = [first[name] for name in ("redis", "zookeeper", "kafka", "s3", "hdfs", "amqp", "postgresql", "sql", "ethereum")]
         assert all(answers(first["address"], port) for port in ports)
-        with (acknowledged.Writers(cluster, kinds=acknowledged.ALL) as writers,
+        with (acknowledged.Writers(cluster, nodes=(1, 2), kinds=acknowledged.ALL) as writers,
               socket.create_connection((first["address"], first["redis"]), 10) as open_one):
             writers.wait_for_progress("before the drain")
             node(cluster, "drain", "n1")

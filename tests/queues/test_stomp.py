@@ -45,6 +45,8 @@ def test_virtual_topics_and_wildcards_of_activemq_get_their_messages(cluster, su
     assert reader.call("SUBSCRIBE", destination=subscribed, id="s") is None
     assert Stomp(cluster).call("SEND", "news", destination=sent) is None
     assert reader.bodies(1) == [b"news"]
+    assert reader.call("UNSUBSCRIBE", id="s") is None
+    api(cluster, "DELETE", "queues", "/", "Consumer.A.VirtualTopic.Orders")  # other tests count the topics' bindings
 
 
 @pytest.mark.parametrize("header, value", [("activemq.exclusive", "true"), ("x-single-active-consumer", "true"),
