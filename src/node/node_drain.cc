@@ -148,6 +148,8 @@ Task<void> Node::Parts::drain(Node& node) {
   drain_phase = DrainPhase::draining;
   co_await hand_programs_over(hand_over_patience);
   co_await send_clients_away();
+  // Otherwise the groups that prefer this node would give it their leadership back.
+  member->host.note_drained();
   co_await hand_leaders_over(hand_over_patience);
   // Until now these ports have told their clients of the new leaders.
   for (auto& [service, metered] : meters) {

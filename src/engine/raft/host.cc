@@ -394,7 +394,7 @@ void Host::allow_election_among(ShardId id, Survivors survivors) {
 
 void Host::update_reluctance(Group& group) {
   const bool lacks_room = low_on_disk_ && group.machine.kept_log() != nullptr;
-  group.raft->set_reluctant(steps_aside_ || clock_is_off_ || lacks_room || damaged_.contains(group.id));
+  group.raft->set_reluctant(steps_aside_ || is_drained_ || clock_is_off_ || lacks_room || damaged_.contains(group.id));
   touch(group);
 }
 
@@ -410,6 +410,11 @@ void Host::set_clock_is_off(bool is_off) {
 
 void Host::set_steps_aside(bool steps_aside) {
   if (std::exchange(steps_aside_, steps_aside) == steps_aside) return;
+  for (auto& [id, group] : groups_) update_reluctance(*group);
+}
+
+void Host::note_drained() {
+  is_drained_ = true;
   for (auto& [id, group] : groups_) update_reluctance(*group);
 }
 

@@ -140,6 +140,8 @@ class Host final : public group::LocalGroups {
   void set_clock_is_off(bool is_off);
   /// Likewise, for a node that is sick.
   void set_steps_aside(bool steps_aside);
+  /// From now on the node is reluctant to lead any group.
+  void note_drained();
   /// Of all groups: see Config::pace.
   void set_pace(uint32_t pace);
   uint32_t pace() const { return pace_; }
@@ -291,7 +293,7 @@ class Host final : public group::LocalGroups {
   uint32_t pace_ = options_.first_pace;
   uint64_t next_context_ = 1;
   uint64_t new_map_entry_bytes_ = 0;  // since limit_map_entries() has counted them
-  bool low_on_disk_ = false, clock_is_off_ = false, steps_aside_ = false, applies_ = true;
+  bool low_on_disk_ = false, clock_is_off_ = false, steps_aside_ = false, is_drained_ = false, applies_ = true;
   std::optional<Error> failure_;
 };
 
