@@ -1,10 +1,7 @@
 #include "cli/cluster/replacement.h"
 
-#include <sys/stat.h>
-
-#include <filesystem>
-
 #include "engine/runtime/real/core.h"
+#include "engine/runtime/real/disk_usage.h"
 #include "engine/runtime/real/files.h"
 #include "engine/runtime/real/system_file.h"
 #include "front/command/run_program.h"
@@ -32,36 +29,20 @@ Status empty_folder(const std::string& folder) {
   return sync_folder(folder);
 }
 
-/// What the files below the folder take on disk. Those that cannot be read count for nothing.
-uint64_t disk_bytes_in(const std::string& folder) {
-  constexpr uint64_t stat_block_bytes = 512;
-  uint64_t bytes = 0;
-  std::error_code error;
-  std::filesystem::recursive_directory_iterator each(folder, std::filesystem::directory_options::skip_permission_denied,
-                                                     error);
-  for (; !error && each != std::filesystem::end(each); each.increment(error))
-    if (struct stat found{}; ::lstat(each->path().c_str(), &found) == 0)
-      bytes += static_cast<uint64_t>(found.st_blocks) * stat_block_bytes;
-  return bytes;
-}
-
 /// Adds up what copies will take on each file system.
 class RoomCheck {
  public:
   /// `bytes` is negative for what is removed first. Errors: no_space, once the sum exceeds the room of `folder`; io.
   Status add(const std::string& folder, int64_t bytes) {
-    struct stat found{};
-    std::error_code error;
-    const uint64_t free_bytes = std::filesystem::space(folder, error).available;
-    if (error || ::stat(folder.c_str(), &found) != 0) return fail(ErrorCode::io, "{} cannot be measured", folder);
-    const int64_t needed = needed_[found.st_dev] += bytes;
-    if (needed <= static_cast<int64_t>(free_bytes)) return {};
+    TRY(const FileSystemRoom room, room_of(folder));
+    const int64_t needed = needed_[room.device] += bytes;
+    if (needed <= static_cast<int64_t>(room.free_bytes)) return {};
     return fail(ErrorCode::no_space, "the copy needs at least {} MiB more, and the disk of {} has {} MiB free",
-                needed >> 20, folder, free_bytes >> 20);
+                needed >> 20, folder, room.free_bytes >> 20);
   }
 
  private:
-  std::map<dev_t, int64_t> needed_;
+  std::map<uint64_t, int64_t> needed_;  // by device
 };
 
 std::string folder_in_state(const std::string& state_folder, const NodeConfig& node) {
