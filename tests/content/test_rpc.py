@@ -304,7 +304,7 @@ def test_a_checkout_over_a_directory_changes_only_what_differs(cluster, nodes):
     assert status("/private/key") == key
     assert [status("/edited")[field] for field in ("permission", "owner", "group")] == ["600", "ada", "staff"]
     assert [(status(path)["permission"], status(path)["owner"]) for path in ("", "/private")] == [("750", "ada"), ("700", "ada")]
-    assert nodes[2].call("asterism/add", "/home")["Hash"] == tree
+    assert nodes[2].call("asterism/add", "/home", private=True)["Hash"] == tree
     assert not [name for name in names("/") if name.startswith(".checkout")]
 
 
