@@ -21,7 +21,10 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 ASTERISM = os.environ.get("ASTERISM", str(ROOT / "build" / "release" / "asterism"))
 # A developer's own cluster has no offset. With these distances no port of one suite is a port of another
 # (house/test_port_offsets.py).
-PORT_OFFSETS = (10001, 11005, 12019, 13003)
+PORT_OFFSETS = (11005, 12019, 13003, 10001)
+# The nodes of tests/released first call one another at the ports that their folders have stored, and would disturb a
+# cluster there. So those have the last offset, which the quick tier's three suites at a time never claim.
+RECORDED_PORT_OFFSET = PORT_OFFSETS[-1]
 _claim = socket.socket(socket.AF_UNIX)
 
 

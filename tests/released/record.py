@@ -8,7 +8,7 @@ import tempfile
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 
-from cluster import Cluster, is_alive, own_status, wait_until
+from cluster import RECORDED_PORT_OFFSET, Cluster, is_alive, own_status, wait_until
 from releases import FOLDER, NUMBERS, SERVICES
 
 
@@ -25,7 +25,7 @@ def write_all(cluster: Cluster, release: str) -> None:
 def record(release: str) -> None:
     with tempfile.TemporaryDirectory() as scratch:
         pathlib.Path(scratch).chmod(0o755)  # PostgreSQL runs as another user
-        with Cluster(pathlib.Path(scratch, "data")) as cluster:
+        with Cluster(pathlib.Path(scratch, "data"), port_offset=RECORDED_PORT_OFFSET) as cluster:
             write_all(cluster, release)
             cluster.kill(1)
             cluster.signal(0, signal.SIGTERM)
