@@ -166,6 +166,24 @@ def test_the_common_role_loses_its_rights_with_logins(new_database):
             assert rows(db, rights) == [(expected, expected)]
 
 
+def test_a_login_takes_a_harmless_role_unless_that_is_older_than_the_upgrade(new_database):
+    def roles_of(*names):
+        return [value(db, sql("find_login_role", literal(name))) for name in names]
+
+    db = new_database("asterism_node")
+    with db.transaction(force_rollback=True):
+        db.execute("CREATE TABLE known_databases (name name PRIMARY KEY); CREATE ROLE postgres LOGIN; CREATE USER older")
+        assert roles_of("older") == ["common"]
+        db.execute(sql("adjust_common_role", "false", "false"))
+        assert value(db, sql("list_roles_acting_as_postgres")) == "older"
+        db.execute("CREATE USER later; CREATE USER reader IN ROLE pg_read_server_files")
+        # With roles from a time of logins, CREATEROLE can grant itself the roles for the server's files.
+        db.execute("CREATE USER manager CREATEROLE")
+        assert roles_of("older", "missing", "later", "reader", "manager") == ["common", "common", "own", "powerful", "powerful"]
+        db.execute("REVOKE acts_as_postgres FROM older")
+        assert roles_of("older") == ["own"] and value(db, sql("list_roles_acting_as_postgres")) is None
+
+
 def test_a_changed_user_loses_its_sql_password(db):
     def note(fingerprint):
         return value(db, sql("note_users", literal(json.dumps({"ada": fingerprint}))))
