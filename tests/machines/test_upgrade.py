@@ -110,7 +110,7 @@ def test_every_service_is_written_while_the_nodes_of_e5120cd7_are_upgraded(tmp_p
         write("before")
         source.execute("CREATE TABLE followed (n int PRIMARY KEY); CREATE PUBLICATION p FOR TABLE followed")
         databases.sql(cluster, "CREATE TABLE followed (n int PRIMARY KEY)")
-        databases.sql(cluster, "CREATE ROLE app")
+        databases.sql(cluster, "CREATE USER app")
         connection = f"host={source.info.host} user=judge dbname=postgres"
         databases.sql(cluster, f"CREATE SUBSCRIPTION s CONNECTION '{connection}' PUBLICATION p")
         with Writers(cluster, kinds=ALL) as writers:
@@ -129,7 +129,6 @@ def test_every_service_is_written_while_the_nodes_of_e5120cd7_are_upgraded(tmp_p
 
         # The role has acted as postgres, and does so until that is revoked.
         assert databases.sql(cluster, "SELECT current_user", user="app") == "postgres"
-        databases.sql(cluster, "ALTER ROLE app LOGIN")  # earlier, its warning would have come in the middle of the upgrade
         await_check(cluster, 1, "act as postgres, as before the upgrade: app. ")
         databases.sql(cluster, "REVOKE acts_as_postgres FROM app")
         assert databases.sql(cluster, "SELECT current_user", user="app") == "app"

@@ -5,6 +5,9 @@
 
 namespace asterism::databases {
 
+/// Operators wait for a status without warnings between two nodes of an upgrade, and older servers ignore the remedy.
+static constexpr FeatureLevel named_roles_feature_level = 20;
+
 bool CommonRole::is_superuser() const { return context_.logins == nullptr && context_.settings.flag(common_superuser); }
 
 Task<Status> CommonRole::adjust() {
@@ -16,8 +19,11 @@ Task<Status> CommonRole::adjust() {
 }
 
 Task<Status> CommonRole::prepare() {
+  if (needs_renewal_) co_await renew();
   // A client may have revoked what the warning names.
-  if (needs_renewal_ || !acting_as_postgres_.empty()) co_await renew();
+  if (!acting_as_postgres_.empty())
+    if (const auto listed = co_await catalog_.ask(sql::list_roles_acting_as_postgres, 1))
+      acting_as_postgres_ = (*listed)[0];
   if (is_prepared_) co_return Status();
   CO_TRY_STATUS(co_await adjust());
   is_prepared_ = true;
@@ -25,7 +31,7 @@ Task<Status> CommonRole::prepare() {
 }
 
 std::string CommonRole::warning() const {
-  if (acting_as_postgres_.empty()) return "";
+  if (acting_as_postgres_.empty() || context_.member.cluster.level() < named_roles_feature_level) return "";
   return fmt::format(
       "clients of these roles act as postgres, as before the upgrade: {}. Give each role what it needs, and then run "
       "REVOKE acts_as_postgres FROM it",

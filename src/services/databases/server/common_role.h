@@ -29,7 +29,7 @@ class CommonRole {
   const ServiceContext& context_;
   Catalog& catalog_;
   bool is_prepared_ = false, needs_renewal_ = false;
-  std::string acting_as_postgres_;  // as of the latest adjust()
+  std::string acting_as_postgres_;  // as of the latest login
 };
 
 }  // namespace asterism::databases
