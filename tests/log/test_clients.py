@@ -59,13 +59,13 @@ def test_a_setting_and_an_acl_without_effect_are_logged(cluster):
         return "".join(cluster.log(node) for node in range(3))
 
     client = Confluent(bootstrap(cluster))
-    topic = NewTopic("eager", 1, 3, config={"min.insync.replicas": "3", "retention.ms": "5"})
+    topic = NewTopic("eager", 1, 3, config={"flush.ms": "3", "retention.ms": "5"})
     client.admin.create_topics([topic])["eager"].result()
-    client.configure("eager", "compression.type", "zstd")
+    client.configure("eager", "preallocate", "true")
     acl = kafka.admin.ACL("User:ada", "*", kafka.admin.ACLOperation.READ, kafka.admin.ACLPermissionType.ALLOW,
                           kafka.admin.ResourcePattern(kafka.admin.ResourceType.TOPIC, "eager"))
     assert Python(bootstrap(cluster)).admin.create_acls([acl])["succeeded"] == [acl]
-    for words in 'eager has min.insync.replicas="3". No effect', 'eager has compression.type="zstd". No effect', "creates ACLs":
+    for words in 'eager has flush.ms="3". No effect', 'eager has preallocate="true". No effect', "creates ACLs":
         wait_until(lambda: words in logs(), 10, words)
     assert "eager has retention.ms" not in logs()
 

@@ -111,6 +111,7 @@ def test_every_service_is_written_while_the_nodes_of_e5120cd7_are_upgraded(tmp_p
         source.execute("CREATE TABLE followed (n int PRIMARY KEY); CREATE PUBLICATION p FOR TABLE followed")
         databases.sql(cluster, "CREATE TABLE followed (n int PRIMARY KEY)")
         databases.sql(cluster, "CREATE USER app")
+        must(cluster, "topic", "create", "pay", "min.insync.replicas=3")
         connection = f"host={source.info.host} user=judge dbname=postgres"
         databases.sql(cluster, f"CREATE SUBSCRIPTION s CONNECTION '{connection}' PUBLICATION p")
         with Writers(cluster, kinds=ALL) as writers:
@@ -132,6 +133,8 @@ def test_every_service_is_written_while_the_nodes_of_e5120cd7_are_upgraded(tmp_p
         await_check(cluster, 1, "act as postgres, as before the upgrade: app. ")
         databases.sql(cluster, "REVOKE acts_as_postgres FROM app")
         assert databases.sql(cluster, "SELECT current_user", user="app") == "app"
+        await_check(cluster, 1, "takes effect when it is set again, for the topics: pay")
+        must(cluster, "topic", "set", "pay", "min.insync.replicas=3")
         # The Deny had no effect, and has none until it is set again.
         await_check(cluster, 1, "the policy of the bucket vault must be set again")
         s3.put_object(Bucket="vault", Key="closed/a")

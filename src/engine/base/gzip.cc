@@ -7,10 +7,10 @@
 
 namespace asterism {
 
-Bytes gzip(BytesView plain) {
+Bytes gzip(BytesView plain, int level) {
   constexpr int gzip_window = 16 + MAX_WBITS;
   z_stream stream{};
-  ASSERT(deflateInit2(&stream, Z_DEFAULT_COMPRESSION, Z_DEFLATED, gzip_window, 8, Z_DEFAULT_STRATEGY) == Z_OK);
+  ASSERT(deflateInit2(&stream, level, Z_DEFLATED, gzip_window, 8, Z_DEFAULT_STRATEGY) == Z_OK);
   Bytes out(deflateBound(&stream, plain.size()), '\0');
   stream.next_in = reinterpret_cast<Bytef*>(const_cast<char*>(plain.data()));
   stream.avail_in = static_cast<uInt>(plain.size());

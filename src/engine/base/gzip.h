@@ -6,7 +6,8 @@
 
 namespace asterism {
 
-Bytes gzip(BytesView plain);
+/// `level`: 0 to 9, or -1 for zlib's default.
+Bytes gzip(BytesView plain, int level = -1);
 /// Errors: corrupt; too_large, where more than `bytes_max` come out.
 Result<Bytes> gunzip(BytesView packed, size_t bytes_max);
 

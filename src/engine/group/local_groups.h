@@ -63,6 +63,10 @@ class LocalGroups {
   virtual bool is_intact(ShardId group) const = 0;
   /// On the leader: the intact voters that lack no more than it sends without waiting. It may be among them itself.
   virtual std::vector<NodeId> voters_that_keep_up(ShardId group) const = 0;
+  /// On the leader: the last entry that at least so many intact voters have on disk.
+  virtual LogIndex stored_by(ShardId group, size_t voters) const = 0;
+  /// On the leader: sends now what waits for followers that may lag (StateMachine::followers_may_lag).
+  virtual void send_held_back(ShardId group) = 0;
 
  protected:
   ~LocalGroups() = default;

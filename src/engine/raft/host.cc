@@ -79,6 +79,23 @@ std::vector<NodeId> Host::voters_that_keep_up(ShardId id) const {
   return voters;
 }
 
+LogIndex Host::stored_by(ShardId id, size_t voters) const {
+  ASSERT(voters > 0);
+  const Raft& leading = raft(id);
+  std::vector<LogIndex> stored;
+  for (const Raft::PeerStatus& peer : leading.progress())
+    if (!peer.recovering && leading.configuration().is_voter(peer.node)) stored.push_back(peer.match);
+  std::ranges::sort(stored, std::greater());
+  return stored.size() < voters ? LogIndex() : stored[voters - 1];
+}
+
+void Host::send_held_back(ShardId id) {
+  Group* group = find(id);
+  if (group == nullptr || stopped()) return;
+  group->raft->send_held_back();
+  touch(*group);
+}
+
 group::KnownLeader Host::known_leader(ShardId id) const {
   if (stopped() && !options_.defects.has(defect::lead_while_stopped)) {
     const auto noted = leaders_while_stopped_.find(id);

@@ -133,6 +133,8 @@ class Host final : public group::LocalGroups {
   Term term(ShardId group) const override { return raft(group).term(); }
   bool is_intact(ShardId group) const override { return !raft(group).recovering() && !is_damaged(group); }
   std::vector<NodeId> voters_that_keep_up(ShardId group) const override;
+  LogIndex stored_by(ShardId group, size_t voters) const override;
+  void send_held_back(ShardId group) override;
 
   /// While so, groups that keep their logs leave leading to other nodes.
   void set_low_on_disk(bool low);

@@ -12,7 +12,8 @@ enum class LogError : uint8_t {
 
   // Partitions.
   not_leader,
-  timed_out,  // the batch may or may not be stored
+  timed_out,         // the batch may or may not be stored
+  too_few_replicas,  // are up for the topic's min.insync.replicas
   storage_failed,
   offset_out_of_range,
   corrupt_batch,

@@ -14,14 +14,15 @@ namespace asterism::log {
 namespace {
 
 constexpr std::array policies{"compact", "delete"};
+// Behind the first, in the order of kafka::Compression.
 constexpr std::array compressions{"producer", "uncompressed", "gzip", "snappy", "lz4", "zstd"};
 constexpr std::array timestamp_types{"CreateTime", "LogAppendTime"};
 
 constexpr const char* unbounded = "9223372036854775807";
 const std::string after_setting = "message.timestamp.after.max.ms";
 const std::string difference_setting = "message.timestamp.difference.max.ms";
+constexpr const char* level_of_codec = "The level at which a batch is compressed again for compression.type.";
 // Why a setting has no effect.
-constexpr const char* as_sent = "No effect: batches are stored as their producers compressed them.";
 constexpr const char* always_synced =
     "No effect: a record is acknowledged when a majority of the replicas has it on disk.";
 constexpr const char* own_files = "No effect: the log manages its files and indexes itself.";
@@ -34,10 +35,11 @@ constexpr auto settings = [] {
   return std::to_array<SettingKind>({
       {"cleanup.policy", "delete", list, "delete: old records go; compact: the last record of each key stays.", 0, 0,
        policies, "log.cleanup.policy"},
-      {"compression.gzip.level", "-1", number, as_sent, -1, 9},
-      {"compression.lz4.level", "9", number, as_sent, 1, 17},
-      {"compression.type", "producer", text, as_sent, 0, 0, compressions, "compression.type"},
-      {"compression.zstd.level", "3", number, as_sent, -131072, 22},
+      {"compression.gzip.level", "-1", number, level_of_codec, -1, 9},
+      {"compression.lz4.level", "9", number, level_of_codec, 1, 17},
+      {"compression.type", "producer", text, "The codec in which batches are stored; producer: as they are sent.", 0, 0,
+       compressions, "compression.type"},
+      {"compression.zstd.level", "3", number, level_of_codec, -131072, 22},
       {"delete.retention.ms", "86400000", long_number, "How long a tombstone stays after its first compaction."},
       {"file.delete.delay.ms", "60000", long_number, own_files},
       {"flush.messages", unbounded, long_number, always_synced, 1},
@@ -69,7 +71,14 @@ constexpr auto settings = [] {
       {"min.cleanable.dirty.ratio", "0.5", fraction,
        "The share of bytes that are not compacted at which a compaction starts."},
       {"min.compaction.lag.ms", "0", long_number, "Younger records are not compacted."},
-      {"min.insync.replicas", "1", number, always_synced, 1, 64, {}, "min.insync.replicas"},
+      {"min.insync.replicas",
+       "1",
+       number,
+       "So many replicas, and a majority at least, have a record before acks=all is answered.",
+       1,
+       64,
+       {},
+       "min.insync.replicas"},
       {"preallocate", "false", boolean, own_files},
       {"remote.log.copy.disable", "false", boolean, no_tiers},
       {"remote.log.delete.on.disable", "false", boolean, no_tiers},
@@ -209,6 +218,12 @@ TopicSettings TopicSettings::of(const SettingValues& values) {
     if (name == "max.compaction.lag.ms") into.max_compaction_lag_ms = to_number(value);
     if (name == "min.cleanable.dirty.ratio")
       std::from_chars(value.data(), value.data() + value.size(), into.dirty_ratio);
+    if (name == "compression.type" && value != compressions.front())
+      into.compression =
+          static_cast<kafka::Compression>(std::ranges::find(compressions, value) - compressions.begin() - 1);
+    if (name == "compression.gzip.level") into.levels.gzip = static_cast<int>(to_number(value));
+    if (name == "compression.lz4.level") into.levels.lz4 = static_cast<int>(to_number(value));
+    if (name == "compression.zstd.level") into.levels.zstd = static_cast<int>(to_number(value));
     if (name == "message.timestamp.before.max.ms") into.before_max_ms = to_number(value);
     if (name == after_setting) into.after_max_ms = to_number(value);
   };

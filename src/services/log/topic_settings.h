@@ -3,10 +3,12 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <span>
 #include <string>
 
 #include "engine/base/result.h"
+#include "services/log/records/record_batch.h"
 
 namespace asterism::log {
 
@@ -29,6 +31,7 @@ struct SettingKind {
   std::string value_in(const SettingValues& values) const;
 };
 inline constexpr size_t setting_bytes_max = 1024;
+inline const std::string min_insync_setting = "min.insync.replicas";
 
 /// By name.
 std::span<const SettingKind> topic_settings();
@@ -48,6 +51,8 @@ struct TopicSettings {
   bool deletes = false, compacts = false;
   int64_t tombstone_retention_ms = 0, min_compaction_lag_ms = 0, max_compaction_lag_ms = 0;
   double dirty_ratio = 0;
+  std::optional<kafka::Compression> compression;  // none: the producer's
+  kafka::CompressionLevels levels;
 
   /// Values that were checked; the others have their defaults.
   static TopicSettings of(const SettingValues& values);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "engine/base/ascii.h"
+#include "engine/base/parse_as.h"
 #include "services/log/topics.pb.h"
 #include "services/log/topics_replay.h"
 
@@ -17,10 +18,11 @@ void to_proto(const Topic& topic, proto::Topic& out) {
   out.set_copies(topic.copies);
   for (ShardId group : topic.partitions) out.add_partitions(group.value);
   for (const auto& [name, value] : topic.settings) (*out.mutable_settings())[name] = value;
+  out.set_has_min_insync_in_force(topic.has_min_insync_in_force);
 }
 
 Topic from_proto(const proto::Topic& in) {
-  Topic topic{in.name(), {in.id_high(), in.id_low()}, in.copies(), {}, {}};
+  Topic topic{in.name(), {in.id_high(), in.id_low()}, in.copies(), {}, {}, in.has_min_insync_in_force()};
   for (uint64_t group : in.partitions()) topic.partitions.push_back(ShardId{group});
   for (const auto& [name, value] : in.settings()) topic.settings[name] = value;
   return topic;
@@ -83,6 +85,11 @@ Status check_topic_name(std::string_view name) {
 
 std::string Topic::scope() const { return fmt::format("{}/{}", partition_groups, id.to_string()); }
 
+uint32_t Topic::min_insync() const {
+  const auto found = settings.find(min_insync_setting);
+  return found == settings.end() ? 1 : parse_as<uint32_t>(found->second).value_or(1);
+}
+
 const Topic* Topics::find(std::string_view name) const {
   auto it = topics_.find(name);
   return it == topics_.end() ? nullptr : &it->second;
@@ -129,6 +136,10 @@ Status Topics::configure_group_now(const std::string& name, SettingValues values
   group_settings_.erase(name);
   if (!values.empty()) group_settings_[name] = std::move(values);
   return {};
+}
+
+bool Topics::puts_min_insync_in_force(const SettingValues& set) const {
+  return set.contains(min_insync_setting) && cluster_.level() >= min_insync_feature_level;
 }
 
 void Topics::know(const Topic& topic) {
@@ -183,6 +194,8 @@ Result<Bytes> Topics::apply(uint64_t index, BytesView bytes) {
       if (change.replace()) it->second.settings.clear();
       for (const std::string& name : change.reset()) it->second.settings.erase(name);
       for (const auto& [name, value] : change.set()) it->second.settings[name] = value;
+      if (puts_min_insync_in_force({change.set().begin(), change.set().end()}))
+        it->second.has_min_insync_in_force = true;
       break;
     }
     case proto::Command::kTakeProducerIds:
@@ -228,6 +241,7 @@ Status Topics::add_partitions(Topic& topic, uint32_t partitions, const Placement
 Status Topics::create_now(Topic topic, uint32_t partitions, const Placement& placement) {
   if (topics_.contains(topic.name)) return fail(ErrorCode::already_exists, "Topic '{}' already exists.", topic.name);
   topic.partitions.clear();
+  topic.has_min_insync_in_force = puts_min_insync_in_force(topic.settings);
   TRY_STATUS(add_partitions(topic, partitions, placement));
   topics_[topic.name] = std::move(topic);
   return {};

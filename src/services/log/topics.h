@@ -27,14 +27,20 @@ using ReplicaLists = std::vector<std::vector<NodeId>>;
 
 using kafka::Uuid;
 
+inline constexpr FeatureLevel min_insync_feature_level = 20;
+
 struct Topic {
   std::string name;
   Uuid id;
   uint32_t copies = 1;              // when it was created: see Topics::copies_of()
   std::vector<ShardId> partitions;  // the groups, in order
   SettingValues settings;           // those that differ from the defaults
+  /// False for a `min.insync.replicas` that was set below min_insync_feature_level, where it had no effect.
+  bool has_min_insync_in_force = false;
 
   std::string scope() const;
+  /// The value of `min.insync.replicas`, whether or not it is in force.
+  uint32_t min_insync() const;
 };
 
 /// What group scopes begin with.
@@ -121,6 +127,7 @@ class Topics final : public MetadataSection {
   Status configure_group_now(const std::string& name, SettingValues values);
   Status drop_now(const std::string& name);
   Status check_partitions(uint32_t now, uint32_t then) const;
+  bool puts_min_insync_in_force(const SettingValues& set) const;
   void know(const Topic& topic);
 
   ClusterState& cluster_;

@@ -13,6 +13,7 @@ constexpr std::pair<LogError, Error> log_error_codes[] = {
     {LogError::none, Error::none},
     {LogError::not_leader, Error::not_leader_or_follower},
     {LogError::timed_out, Error::request_timed_out},
+    {LogError::too_few_replicas, Error::not_enough_replicas},
     {LogError::storage_failed, Error::storage_error},
     {LogError::offset_out_of_range, Error::offset_out_of_range},
     {LogError::corrupt_batch, Error::corrupt_message},

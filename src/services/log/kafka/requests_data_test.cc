@@ -55,6 +55,29 @@ TEST_F(KafkaPartition, OnlyBatchesAreFetchedAfterRecordsWereDeleted) {
   EXPECT_EQ(fetched.value().topics.at(0).partitions.at(0).records.size(), 2 * batch.size());
 }
 
+TEST_F(KafkaPartition, BatchesAreStoredInTheCodecOfTheirTopic) {
+  create({{"compression.type", "lz4"}, {"max.message.bytes", "200000"}});
+  Bytes noise;
+  while (noise.size() < 100'000) ByteWriter(noise).u64_be(broker.node().context().random.next());
+  const auto stored = [&](const Bytes& value, Compression codec, int32_t sequence) {
+    Bytes batch = write_batch(std::vector<Record>{{0, 1, "key", value, {}}}, codec);
+    number_batch(batch, 7, 0, sequence);
+    const int64_t offset = produce(batch).base_offset;
+    EXPECT_EQ(offset, sequence);
+    EXPECT_EQ(produce(batch).base_offset, offset) << "a retry";
+    FetchRequest request;
+    request.topics.push_back({"t", {}, {{.fetch_offset = offset, .max_bytes = 1 << 20}}});
+    const auto client = broker.connect();
+    const auto fetched = broker.run(client->ask<FetchResponse>(request, broker.deadline(), 12));
+    const BytesView read = fetched.value().topics.at(0).partitions.at(0).records.pieces.at(0);
+    EXPECT_TRUE(read_records(read).value().at(0).value == value);
+    return read_batch_header(read).value().compression;
+  };
+  EXPECT_EQ(stored("small", Compression::none, 0), Compression::lz4);
+  EXPECT_EQ(stored(Bytes(1 << 20, 'v'), Compression::gzip, 1), Compression::lz4);
+  EXPECT_EQ(stored(noise + noise + noise, Compression::zstd, 2), Compression::zstd) << "lz4 does not find the repeats";
+}
+
 TEST_F(KafkaPartition, WithoutMemoryAFetchIsShortAndDoesNotWaitForMore) {
   create();
   const Bytes value(300'000, 'v');

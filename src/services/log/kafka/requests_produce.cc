@@ -19,6 +19,7 @@ struct Write {
   std::shared_ptr<log::Partition> partition;
   log::TopicSettings settings;
   BytesView records;
+  std::optional<uint32_t> replicas;  // that must have it, if more than a majority
   log::Admission admission{};
   std::unique_ptr<log::Partition::Appending> appending{};
 };
@@ -80,8 +81,13 @@ std::vector<Write> plan_writes(log::PartitionedLog& log, Client& client, const P
       if (refusal != Error::none) result.error = refusal;
       const BytesView records = each.records.pieces.empty() ? BytesView() : each.records.pieces.front();
       const uint64_t place = xxh3(asked.name, static_cast<uint32_t>(each.index));
+      log::Answer<std::optional<uint32_t>> replicas;
+      if (result.error == Error::none && request.acks == -1)
+        replicas = log.replicas_to_await(*topic, partition->group());
+      if (!replicas) result.error = code_of(replicas.error());
       if (result.error == Error::none)
-        writes.push_back({result, place, std::move(partition), log::TopicSettings::of(topic->settings), records});
+        writes.push_back(
+            {result, place, std::move(partition), log::TopicSettings::of(topic->settings), records, *replicas});
       else
         result.error = rejection(client, place, records, result.error);
     }
@@ -196,7 +202,8 @@ Task<ProduceResponse> Broker::produce(Client& client, ProduceRequest request, in
   for (Write& write : writes) {
     if (!write.appending) continue;
     co_await slicer.after_item();
-    const auto done = co_await write.partition->finish(*write.appending, deadline);
+    auto done = co_await write.partition->finish(*write.appending, deadline);
+    if (done && write.replicas) done = co_await write.partition->await_replicas(*write.replicas, deadline);
     // A client with acks=0 has not asked for replication within its timeout.
     if (!done && done.error() == log::LogError::timed_out && request.acks == 0) continue;
     write.result.error = done ? Error::none : code_of(done.error());

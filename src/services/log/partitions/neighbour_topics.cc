@@ -80,6 +80,8 @@ std::unexpected<Error> neighbour_error(LogError error) {
       return fail(ErrorCode::not_leader, "the partition has no leader");
     case LogError::timed_out:
       return fail(ErrorCode::timeout, "too few replicas of the partition answered");
+    case LogError::too_few_replicas:
+      return fail(ErrorCode::unavailable, "fewer replicas are up than the topic's min.insync.replicas");
     case LogError::offset_out_of_range:
       return fail(ErrorCode::invalid_argument, "the offset is outside the partition");
     case LogError::batch_too_large:
@@ -364,11 +366,15 @@ Task<Result<Bytes>> NeighbourTopics::serve_fenced_append(RpcRequest request) {
 Task<Status> NeighbourTopics::append_here(Partition& partition, Buffer batch, Admission admission, Instant deadline) {
   const Topic* topic = log_.topics().topic_of(partition.group());
   if (topic == nullptr) co_return fail(ErrorCode::not_found, "the topic was deleted");
+  const auto replicas = log_.replicas_to_await(*topic, partition.group());
+  if (!replicas) co_return neighbour_error(replicas.error());
   const auto appending =
       co_await partition.append(std::move(batch), TopicSettings::of(topic->settings), deadline, admission);
   if (!appending) co_return neighbour_error(appending.error());
   // The next leader may still commit the batch.
   if (!co_await partition.finish(**appending, deadline)) co_return neighbour_error(LogError::timed_out);
+  if (*replicas && !co_await partition.await_replicas(**replicas, deadline))
+    co_return neighbour_error(LogError::timed_out);
   co_return Status();
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "engine/group/defects.h"
+#include "engine/runtime/compute.h"
 #include "engine/runtime/timeout.h"
 #include "services/log/defects.h"
 #include "services/log/partitions/partition_entries.h"
@@ -19,7 +20,9 @@ constexpr uint8_t snapshot_version = 1, compacted_snapshot_version = 2, transact
 /// Of a batch for a compacted topic, unless its max.message.bytes is more. A compaction holds whole records in memory.
 constexpr size_t compacted_records_bytes_max = 32 << 20;
 constexpr uint64_t compacted_segment_bytes_least = 4 << 20, segments_of_prefix = 16;
-constexpr Duration overload_pause = 2ms;
+/// Of a batch's records, unpacked: the most that is compressed again on the core, and on another thread.
+constexpr size_t recompressed_on_core_bytes_max = 32 << 10, recompressed_bytes_max = 32 << 20;
+constexpr Duration overload_pause = 2ms, replicas_pause = 1ms;
 /// How long a new leader answers a gap before a producer's first batch in its term with not_leader.
 constexpr Duration handover_time = 10s;
 /// How long records are unpacked before others have the core.
@@ -28,11 +31,12 @@ constexpr Duration longest_turn = 1ms;
 }  // namespace
 
 Partition::Partition(ShardId group, group::LocalGroups& groups, Executor& executor, const Clock& clock,
-                     RecentBatches& recent, LogFiles& files, SegmentedLog::Options options)
+                     Compute& compute, RecentBatches& recent, LogFiles& files, SegmentedLog::Options options)
     : group_(group),
       groups_(groups),
       executor_(executor),
       clock_(clock),
+      compute_(compute),
       recent_of_all_(recent),
       defects_(options.defects),
       log_(files, executor, std::move(options), measure),
@@ -62,7 +66,7 @@ Task<Answer<std::unique_ptr<Partition::Appending>>> Partition::append(Buffer rec
                                                                       Instant deadline, Admission admission) {
   const Line::Turn turn(line_);
   while (!turn.has_come()) co_await turn.wait();
-  const auto header = kafka::read_batch_header(records);
+  auto header = kafka::read_batch_header(records);
   if (!header)
     co_return refuse(header.error().code == ErrorCode::unsupported ? LogError::unsupported_batch_format
                                                                    : LogError::corrupt_batch);
@@ -72,12 +76,29 @@ Task<Answer<std::unique_ptr<Partition::Appending>>> Partition::append(Buffer rec
   if (header->control || (header->transactional && header->producer_id < 0)) co_return refuse(LogError::invalid_record);
   const auto latest_ms = co_await check_records(*header, records, settings);
   if (!latest_ms) co_return refuse(latest_ms.error());
+  if (settings.compression && *settings.compression != header->compression) {
+    Result<Bytes> converted = co_await recompress(records, *settings.compression, settings.levels);
+    if (!converted && converted.error().code == ErrorCode::overloaded) co_return refuse(LogError::timed_out);
+    // A batch that is too large for the topic's codec stays in its producer's, in which it fits.
+    if (converted && converted->size() <= settings.max_message_bytes) {
+      records = std::move(*converted);
+      header = kafka::read_batch_header(records);
+    }
+  }
   co_return co_await append_in_turn({.records = std::move(records),
                                      .header = *header,
                                      .latest_ms = *latest_ms,
                                      .stamp = settings.log_append_time,
                                      .admission = admission},
                                     deadline);
+}
+
+/// Errors: too_large, overloaded.
+Task<Result<Bytes>> Partition::recompress(Buffer batch, kafka::Compression codec, kafka::CompressionLevels levels) {
+  if (auto small = kafka::recompress_batch(batch, codec, levels, recompressed_on_core_bytes_max)) co_return small;
+  co_return co_await run_computation(compute_, 1ms, [copy = Bytes(BytesView(batch)), codec, levels] {
+    return kafka::recompress_batch(copy, codec, levels, recompressed_bytes_max);
+  });
 }
 
 Task<Answer<std::unique_ptr<Partition::Appending>>> Partition::append_saved(Buffer batch, RecordBatch header,
@@ -259,6 +280,19 @@ Task<Answer<void>> Partition::finish(Appending& appending, Instant deadline) {
       }(appending.outcome));
   if (committed) co_return Answer<void>();
   co_return refuse(committed.error().code == ErrorCode::timeout ? LogError::timed_out : LogError::not_leader);
+}
+
+Task<Answer<void>> Partition::await_replicas(uint32_t count, Instant deadline) {
+  const group::Term term = ready_in_;
+  if (!leads_in(term)) co_return refuse(LogError::not_leader);
+  const group::LogIndex wanted = groups_.stored_by(group_, 1);
+  while (groups_.stored_by(group_, count) < wanted) {
+    if (executor_.now() >= deadline) co_return refuse(LogError::timed_out);
+    groups_.send_held_back(group_);
+    co_await sleep_for(replicas_pause);
+    if (!leads_in(term)) co_return refuse(LogError::not_leader);
+  }
+  co_return Answer<void>();
 }
 
 Task<Answer<void>> Partition::cut(uint64_t offset, Instant deadline) {

@@ -5,6 +5,7 @@
 
 #include "engine/group/kept_log.h"
 #include "engine/group/local_groups.h"
+#include "engine/ports/compute.h"
 #include "services/log/error.h"
 #include "services/log/line.h"
 #include "services/log/partitions/prefix.h"
@@ -26,8 +27,8 @@ class Watcher {
 class Partition final : public group::StateMachine {
  public:
   /// The arguments must outlive it.
-  Partition(ShardId group, group::LocalGroups& groups, Executor& executor, const Clock& clock, RecentBatches& recent,
-            LogFiles& files, SegmentedLog::Options options);
+  Partition(ShardId group, group::LocalGroups& groups, Executor& executor, const Clock& clock, Compute& compute,
+            RecentBatches& recent, LogFiles& files, SegmentedLog::Options options);
   ~Partition() override;
 
   ShardId group() const { return group_; }
@@ -61,6 +62,8 @@ class Partition final : public group::StateMachine {
   Task<Answer<std::unique_ptr<Appending>>> append_saved(Buffer batch, kafka::RecordBatch header, Instant deadline);
   /// Completes when the batch is on the disks of a majority.
   Task<Answer<void>> finish(Appending& appending, Instant deadline);
+  /// Completes when so many replicas have all that is committed now. Errors: not_leader, timed_out.
+  Task<Answer<void>> await_replicas(uint32_t count, Instant deadline);
 
   /// Completes when all that earlier leaders acknowledged is applied here: only then its end is that of the log.
   /// Errors: not_leader, timed_out.
@@ -166,6 +169,7 @@ class Partition final : public group::StateMachine {
   };
 
   Task<Answer<int64_t>> check_records(const kafka::RecordBatch& header, BytesView batch, const TopicSettings& settings);
+  Task<Result<Bytes>> recompress(Buffer batch, kafka::Compression codec, kafka::CompressionLevels levels);
   Task<Status> walk(kafka::RecordScan& scan);
   /// A checked batch.
   struct Incoming {
@@ -197,6 +201,7 @@ class Partition final : public group::StateMachine {
   group::LocalGroups& groups_;
   Executor& executor_;
   const Clock& clock_;
+  Compute& compute_;
   RecentBatches& recent_of_all_;
   const Defects defects_;
   group::KeptLog log_;

@@ -59,8 +59,9 @@ std::shared_ptr<Partition> PartitionedLog::make_partition(ShardId group) {
   options.directory = folder_of(group);
   options.new_log_id = context_.random.next() | 1;
   options.defects = context_.defects;
-  auto partition = std::make_shared<Partition>(group, context_.member.local_groups, context_.executor, context_.clock,
-                                               recent_, context_.member.log_files, std::move(options));
+  auto partition =
+      std::make_shared<Partition>(group, context_.member.local_groups, context_.executor, context_.clock,
+                                  context_.compute, recent_, context_.member.log_files, std::move(options));
   if (const Topic* topic = topics_.topic_of(group)) partition->limit_segments(TopicSettings::of(topic->settings));
   return partition;
 }
@@ -166,6 +167,31 @@ PartitionPlace PartitionedLog::place(ShardId id) const {
   if (leader && is_up(leader)) place.leader = leader;
   place.leader_epoch = static_cast<int32_t>(term);
   return place;
+}
+
+Answer<std::optional<uint32_t>> PartitionedLog::replicas_to_await(const Topic& topic, ShardId group) const {
+  if (!topic.has_min_insync_in_force || !exceeds_majority(topic)) return std::nullopt;
+  const PartitionPlace now = place(group);
+  const auto needed = std::min(topic.min_insync(), static_cast<uint32_t>(now.replicas.size()));
+  if (now.up.size() < needed) return refuse(LogError::too_few_replicas);
+  return needed;
+}
+
+/// As in Kafka, a topic needs no more replicas than it has.
+bool PartitionedLog::exceeds_majority(const Topic& topic) const {
+  const uint32_t replicas = topics_.replicas_of(topic);
+  return std::min(topic.min_insync(), replicas) > replicas / 2 + 1;
+}
+
+std::vector<Problem> PartitionedLog::find_settings_not_in_force() const {
+  constexpr size_t named_max = 10;
+  std::vector<std::string_view> names;
+  for (const auto& [name, topic] : topics_.all())
+    if (names.size() < named_max && !topic.has_min_insync_in_force && exceeds_majority(topic)) names.push_back(name);
+  if (names.empty() || context_.member.cluster.level() < min_insync_feature_level) return {};
+  return {{{},
+           fmt::format("{} is from before the upgrade, and takes effect when it is set again, for the topics: {}",
+                       min_insync_setting, fmt::join(names, ", "))}};
 }
 
 Task<Result<Bytes>> PartitionedLog::call_leader(ShardId group, RpcMethod method, Bytes argument, Repeat repeat,

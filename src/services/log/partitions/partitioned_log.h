@@ -54,6 +54,9 @@ class PartitionedLog {
   std::shared_ptr<Partition> partition(ShardId group);
   std::shared_ptr<Partition> partition(const Topic& topic, int32_t index);
   PartitionPlace place(ShardId group) const;
+  /// How many replicas must have a write with acks=all; none if a majority is enough. Errors: too_few_replicas.
+  Answer<std::optional<uint32_t>> replicas_to_await(const Topic& topic, ShardId group) const;
+  std::vector<Problem> find_settings_not_in_force() const;
   enum class Repeat : uint8_t { always, if_undelivered };
   /// Sends the group as a varint, and the argument. Tries again while no leader answers. Errors: not_found (this node
   /// knows no such group), unavailable, timeout, and those of the handler.
@@ -102,6 +105,7 @@ class PartitionedLog {
   Task<bool> wait_for_coordinators(Instant deadline);
 
  private:
+  bool exceeds_majority(const Topic& topic) const;
   Task<Status> know_members(Instant deadline);
   Task<Status> propose_record(Bytes record, Instant deadline);
   std::shared_ptr<Partition> make_partition(ShardId group);

@@ -82,25 +82,29 @@ Pieces pieces_of(Compression codec, BytesView packed, size_t bytes_max) {
 
 }  // namespace
 
-Bytes compress(Compression codec, BytesView plain) {
+Bytes compress(Compression codec, BytesView plain, CompressionLevels levels) {
   Bytes out;
   switch (codec) {
     case Compression::none:
       out = plain;
       break;
     case Compression::gzip:
-      out = gzip(plain);
+      out = gzip(plain, levels.gzip);
       break;
     case Compression::snappy:
       snappy::Compress(plain.data(), plain.size(), &out);
       break;
-    case Compression::lz4:
-      out.resize(LZ4F_compressFrameBound(plain.size(), nullptr));
-      out.resize(LZ4F_compressFrame(out.data(), out.size(), plain.data(), plain.size(), nullptr));
+    case Compression::lz4: {
+      LZ4F_preferences_t preferences{};
+      preferences.compressionLevel = levels.lz4;
+      preferences.frameInfo.blockMode = LZ4F_blockIndependent;  // Java's clients read no others
+      out.resize(LZ4F_compressFrameBound(plain.size(), &preferences));
+      out.resize(LZ4F_compressFrame(out.data(), out.size(), plain.data(), plain.size(), &preferences));
       break;
+    }
     case Compression::zstd:
       out.resize(ZSTD_compressBound(plain.size()));
-      out.resize(ZSTD_compress(out.data(), out.size(), plain.data(), plain.size(), ZSTD_CLEVEL_DEFAULT));
+      out.resize(ZSTD_compress(out.data(), out.size(), plain.data(), plain.size(), levels.zstd));
       break;
   }
   return out;

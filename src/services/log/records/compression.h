@@ -25,7 +25,7 @@ class Unpacker {
   size_t left_;
 };
 
-Bytes compress(Compression codec, BytesView plain);
+Bytes compress(Compression codec, BytesView plain, CompressionLevels levels = {});
 /// Errors: corrupt; too_large beyond `bytes_max`, for which no more memory than that is taken.
 Result<Bytes> decompress(Compression codec, BytesView packed, size_t bytes_max);
 

@@ -170,7 +170,7 @@ Result<std::vector<Record>> read_records(BytesView bytes) {
   return records;
 }
 
-Bytes assemble_batch(const RecordBatch& header, BytesView records) {
+Bytes assemble_batch(const RecordBatch& header, BytesView records, CompressionLevels levels) {
   auto attributes = static_cast<uint16_t>(header.compression);
   if (header.log_append_time) attributes |= append_time_bit;
   if (header.transactional) attributes |= transactional_bit;
@@ -190,9 +190,16 @@ Bytes assemble_batch(const RecordBatch& header, BytesView records) {
   out.u16_be(static_cast<uint16_t>(header.producer_epoch));
   out.u32_be(static_cast<uint32_t>(header.base_sequence));
   out.u32_be(static_cast<uint32_t>(header.records));
-  out.raw(compress(header.compression, records));
+  out.raw(compress(header.compression, records, levels));
   seal(batch);
   return batch;
+}
+
+Result<Bytes> recompress_batch(BytesView batch, Compression codec, CompressionLevels levels, size_t bytes_max) {
+  TRY(RecordBatch header, read_batch_header(batch));
+  TRY(const Bytes plain, decompress(header.compression, batch.substr(record_batch_header_bytes), bytes_max));
+  header.compression = codec;
+  return assemble_batch(header, plain, levels);
 }
 
 Bytes write_batch(const std::vector<Record>& records, Compression compression) {

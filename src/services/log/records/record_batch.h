@@ -13,6 +13,10 @@
 namespace asterism::kafka {
 
 enum class Compression : uint8_t { none = 0, gzip = 1, snappy = 2, lz4 = 3, zstd = 4 };
+/// The defaults are those of the libraries.
+struct CompressionLevels {
+  int gzip = -1, lz4 = 0, zstd = 3;
+};
 
 inline constexpr size_t record_batch_header_bytes = 61;
 /// Of a batch, unpacked.
@@ -81,7 +85,9 @@ struct Record {
 /// The records of a whole batch. Errors: corrupt; too_large beyond records_bytes_max.
 Result<std::vector<Record>> read_records(BytesView batch);
 /// A batch of encoded records, which it compresses. `header.bytes` does not matter.
-Bytes assemble_batch(const RecordBatch& header, BytesView records);
+Bytes assemble_batch(const RecordBatch& header, BytesView records, CompressionLevels levels = {});
+/// A whole batch in another codec. Errors: corrupt; too_large where its records have more than `bytes_max` unpacked.
+Result<Bytes> recompress_batch(BytesView batch, Compression codec, CompressionLevels levels, size_t bytes_max);
 /// A batch of these records, one at least; their offsets do not matter.
 Bytes write_batch(const std::vector<Record>& records, Compression compression = Compression::none);
 

@@ -11,6 +11,11 @@ std::vector<Record> some_records() {
           {0, 2000, "", std::nullopt, {}}};
 }
 
+TEST(RecordBatch, TheBlocksOfLz4AreIndependentAsJavaNeeds) {
+  constexpr size_t flags_at = 4, independent = 0x20;
+  EXPECT_TRUE(static_cast<uint8_t>(compress(Compression::lz4, Bytes(200'000, 'v'))[flags_at]) & independent);
+}
+
 TEST(RecordBatch, ComesBackInEveryCompression) {
   for (const auto codec :
        {Compression::none, Compression::gzip, Compression::snappy, Compression::lz4, Compression::zstd}) {

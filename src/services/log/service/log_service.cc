@@ -63,6 +63,7 @@ class LogService final : public Service {
     std::ranges::move(co_await registry_.verify(deadline), std::back_inserter(differences));
     co_return differences;
   }
+  Task<Result<std::vector<Problem>>> problems() override { co_return log_.find_settings_not_in_force(); }
   Task<Status> report_cluster(MetricsPage& page, Instant deadline) override {
     co_await report_.report(page, deadline);
     co_return Status();
