@@ -129,23 +129,11 @@ void MutationBundle::add_alone(Place place, BytesView clustering, BytesView piec
 Status MutationBundle::add_large_row(Place place, BytesView clustering, BytesView value) {
   Row row;
   TRY_STATUS(decode_row(value, row));
-  std::vector<Cell> cells = std::move(row.cells);
-  row.cells.clear();
-  size_t bytes = 0;
-  const auto put = [&] {
+  for (const Row& part : tables::split_row(std::move(row), piece_bytes_max)) {
     Bytes piece;
-    encode_row(row, piece);
+    encode_row(part, piece);
     add_alone(place, clustering, piece);
-    row = {};
-    bytes = 0;
-  };
-  for (const Cell& cell : cells) {
-    const size_t size = cell.value.size() + cell.path.size() + cell_overhead_bytes;
-    if (bytes > 0 && bytes + size > piece_bytes_max) put();
-    row.cells.push_back(cell);
-    bytes += size;
   }
-  if (!row.empty()) put();
   return {};
 }
 

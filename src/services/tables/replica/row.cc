@@ -83,6 +83,23 @@ static void get_stamp(ByteReader& in, Cell& cell) {
   if (cell.kind != Cell::Kind::tombstone) out.sized(cell.value);
 }
 
+std::vector<Row> split_row(Row row, size_t bytes_max) {
+  constexpr size_t cell_overhead_bytes = 40;
+  const std::vector<Cell> cells = std::exchange(row.cells, {});
+  std::vector<Row> parts{row};
+  size_t bytes = 0;
+  for (const Cell& cell : cells) {
+    const size_t size = cell.value.size() + cell.path.size() + cell_overhead_bytes;
+    if (bytes > 0 && bytes + size > bytes_max) {
+      parts.push_back(row);
+      bytes = 0;
+    }
+    parts.back().cells.push_back(cell);
+    bytes += size;
+  }
+  return parts;
+}
+
 void encode_row(const Row& row, Bytes& bytes) {
   PieceWriter out(bytes);
   out.u8(static_cast<uint8_t>((row.has_marker ? 1 : 0) | (row.deletion.none() ? 0 : 2) | (row.needs_marker ? 4 : 0)));

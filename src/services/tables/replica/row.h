@@ -73,6 +73,9 @@ struct Row {
   void hide(const DeletionTime& by);
 };
 
+/// Copies of the row that share its cells, about `bytes_max` or one cell for each. They merge to the row.
+std::vector<Row> split_row(Row row, size_t bytes_max);
+
 /// Cells must be in order, each place once. The encoding of equal rows is equal.
 void encode_row(const Row& row, Bytes& out);
 /// From this size on, versions of a row are merged by merge_encoded_rows().

@@ -1,5 +1,6 @@
 #include "services/tables/view/projection.h"
 
+#include "engine/base/assert.h"
 #include "engine/base/hash.h"
 #include "services/tables/schema/view_rules.h"
 
@@ -173,9 +174,10 @@ Row Projection::without_marker(const Cell& marker) const {
 std::vector<Mutation> Projection::changes(const RowKey& base_key, const Row& before, const Row& after) const {
   std::vector<Mutation> mutations;
   const std::optional<RowKey> key = view_key(base_key, after);
-  if (key) {
-    if (const Row row = project(after); !row.empty()) mutations.push_back(key->mutation(*view_, row));
-  }
+  // A row can grow beyond the size of a mutation.
+  if (Row row = key ? project(after) : Row(); !row.empty())
+    for (const Row& part : split_row(std::move(row), Mutation::max_bytes / 4))
+      mutations.push_back(key->mutation(*view_, part));
   // A row that has vanished was dropped with its shard, or purged.
   if (added_to_key_ == nullptr || after.empty()) return mutations;
   if (const std::optional<RowKey> old_key = view_key(base_key, before); old_key && old_key != key)

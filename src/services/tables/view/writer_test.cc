@@ -106,6 +106,19 @@ TEST_F(Views, OverlappingWritesLeaveOneRow) {
   EXPECT_EQ(query("SELECT v FROM of_t"), Rows{{"300"}});
 }
 
+TEST_F(Views, FollowARowThatIsLargerThanAMutation) {
+  query("CREATE TABLE big (k int PRIMARY KEY, state text, a text, b text)");
+  query(
+      "CREATE MATERIALIZED VIEW by_state AS SELECT * FROM big WHERE state IS NOT NULL AND k IS NOT NULL PRIMARY KEY "
+      "(state, k)");
+  query("INSERT INTO big (k, state) VALUES (1, 'open')");
+  const std::string value(Mutation::max_bytes / 16 * 9, 'x');
+  for (const char* column : {"a", "b"}) query(fmt::format("UPDATE big SET {} = '{}' WHERE k = 1", column, value));
+  query("UPDATE big SET state = 'closed' WHERE k = 1");
+  const std::string columns = "SELECT state, writetime(a), writetime(b) FROM ";
+  EXPECT_EQ(query(columns + "by_state"), query(columns + "big"));
+}
+
 TEST_F(Views, AreBuiltFromExistingRowsAndLoseADeletedPartition) {
   std::string batch = "BEGIN UNLOGGED BATCH ";
   for (int c = 0; c < 1500; ++c) batch += fmt::format("INSERT INTO a (k, c, v) VALUES (1, {0}, {0});", c);
