@@ -67,7 +67,7 @@ def test_a_restore_counts_nothing_twice(shop, tmp_path, kind):
         saved = [tmp_path / "saved", "--replace"]
     else:
         run(shop, "snapshot", "create", "saved")
-        saved = list(shop.data.glob("n*/data/snapshots/saved"))
+        saved = [*shop.data.glob("n*/data/snapshots/saved"), "--merge"]
     cql(shop, "DROP KEYSPACE shop")
     for _ in range(2):
         run(shop, "restore", *saved)

@@ -98,7 +98,7 @@ def test_a_superuser_takes_and_restores_a_snapshot(site):
                       "INSERT INTO kept.t (k) VALUES (7)")
     must("snapshot", "create", "monday")
     must("cql", "-e", "DROP KEYSPACE kept")
-    must("restore", *site.laptop.folder.parent.glob("db*/asterism-data/*/data/snapshots/monday"))
+    must("restore", *site.laptop.folder.parent.glob("db*/asterism-data/*/data/snapshots/monday"), "--keyspace", "kept")
     assert json.loads(must("cql", "--json", "-e", "SELECT k FROM kept.t")) == {"k": 7}
     audit, = site.db[2].folder.glob("asterism-data/*/audit.log")
     assert re.search(r'user="admin" .*CREATE SNAPSHOT monday', audit.read_text())

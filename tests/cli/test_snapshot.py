@@ -162,7 +162,7 @@ def test_everything_comes_back_in_a_cluster_of_another_size(cluster, tmp_path):
     files = sorted(backup.rglob("*"))
     with Cluster(tmp_path / "one", 1, OTHER_PORT_OFFSET) as other:
         for again in range(2):
-            done = restore(other.data, copies)
+            done = restore(other.data, copies, *(["--merge"] if again else []))
             assert done["rows"] > 30_000 and done["tables"] == 3
             assert (done["tables_made"], done["keyspaces_made"]) == ((0, 0) if again else (3, 2))
             found, other_expiry = contents(other.data)
@@ -184,7 +184,11 @@ def test_everything_comes_back_in_a_cluster_of_another_size(cluster, tmp_path):
         # What is newer stays, be it a value or a deletion.
         cql(other.data, "INSERT INTO \"Other\".\"T\" (k, v) VALUES ('k1', 'newer'); "
                         "DELETE FROM \"Other\".\"T\" WHERE k = 'k2'; INSERT INTO \"Other\".\"T\" (k, v) VALUES ('new', 'n')")
-        assert restore(other.data, copies, "--table", "Other.T", "--consistency", "ALL")["tables"] == 1
+        refused = run(other.data, "restore", *copies, "--table", "Other.T")
+        assert refused.returncode == 1 and "already has the table Other.T" in refused.stderr
+        assert restore(other.data, copies, "--table", "Other.T", "--as", "before")["tables_made"] == 1
+        assert cql(other.data, "SELECT v FROM \"Other\".before WHERE k = 'k2'") == [{"v": "v2"}]
+        assert restore(other.data, copies, "--table", "Other.T", "--merge", "--consistency", "ALL")["tables"] == 1
         kept = cql(other.data, "SELECT k, v FROM \"Other\".\"T\" WHERE k IN ('k1', 'k2', 'k3', 'new')")
         assert sorted(row["k"] + row["v"] for row in kept) == ["k1newer", "k3v3", "newn"]
     for path in [backup, *backup.rglob("*")]:
@@ -232,7 +236,7 @@ def test_a_restore_that_was_killed_is_given_again(cluster, many, tmp_path):
         going.send_signal(signal.SIGKILL)
         going.wait()
         # Two of three folders are enough for what was written at QUORUM, and the third is named.
-        done = run(other.data, "restore", *sources, "--keyspace", "many")
+        done = run(other.data, "restore", *sources, "--keyspace", "many", "--merge")
         assert done.returncode == 0 and "200,000 rows of 1 table " in done.stdout
         assert "n3" in done.stderr and "not restored" in done.stderr
         counted = cql(other.data, "SELECT count(*) FROM many.rows")
@@ -267,20 +271,20 @@ def test_tables_of_other_columns(cluster, tmp_path):
     from_here = [*folders(data, "cols"), "--keyspace", "cols"]
     # Dropped and made anew, with columns that have other numbers now.
     cql(data, "DROP TABLE cols.t; CREATE TABLE cols.t (k int PRIMARY KEY, a1 text, a text, z int, b text); DROP TABLE cols.u")
-    assert restore(data, from_here)["tables_made"] == 1
+    assert restore(data, from_here, "--merge")["tables_made"] == 1
     assert cql(data, "SELECT a, b, z FROM cols.t") == [{"a": "a", "b": "b", "z": None}]
     assert int(cql(data, "SELECT writetime(a) AS w FROM cols.t")[0]["w"]) == 5
     for table, words in [("k int PRIMARY KEY, a text", "no column b"), ("k int PRIMARY KEY, a int, b text", "column a"),
                          ("k int, a text, b text, PRIMARY KEY (k, a)", "column a"),
                          ("k int, x int, a text, b text, PRIMARY KEY (k, x)", "primary key")]:
         cql(data, f"DROP TABLE cols.t; CREATE TABLE cols.t ({table})")
-        done = run(data, "restore", *from_here)
+        done = run(data, "restore", *from_here, "--merge")
         assert done.returncode == 1 and words in done.stderr, done.stderr
         assert cql(data, "SELECT k FROM cols.t") == []
     cql(data, "DROP KEYSPACE cols")
     assert json.loads(run(data, "restore", *from_here, "--schema-only", "--json").stdout)["tables_made"] == 2
     assert cql(data, "SELECT k FROM cols.t") == []
-    assert restore(data, from_here, "--replicas", "2")["rows"] == 1
+    assert restore(data, from_here, "--merge", "--replicas", "2")["rows"] == 1
     assert run(data, "snapshot", "delete", "cols").returncode == 0
 
 
@@ -382,8 +386,8 @@ def test_commands_say_what_a_snapshot_leaves_out(tmp_path):
         for words in ["topic", "create", "orders"], ["fs", "mkdir", "/letters"], ["chain", "mine"]:
             assert run(data, *words).returncode == 0
         assert create(data, "more")["left_out"] == ["chains", "files", "topics"]
-        assert restore(data, folders(data, "more", ["n1"]))["left_out"] == ["chains", "files", "topics"]
-        assert restore(data, folders(data, "tables", ["n1"]))["left_out"] == []
-        for words in ["snapshot", "create", "again"], ["restore", *folders(data, "more", ["n1"])]:
+        assert restore(data, folders(data, "more", ["n1"]), "--merge")["left_out"] == ["chains", "files", "topics"]
+        assert restore(data, folders(data, "tables", ["n1"]), "--merge")["left_out"] == []
+        for words in ["snapshot", "create", "again"], ["restore", *folders(data, "more", ["n1"]), "--merge"]:
             done = run(data, *words)
             assert done.returncode == 0 and "left out of this one: chains, files, topics\n" in done.stderr, done.stderr

@@ -53,7 +53,7 @@ def restore(request, shop, tmp_path):
         run(shop, "backup", tmp_path / "saved")
         return "restore", tmp_path / "saved", "--replace"
     run(shop, "snapshot", "create", tmp_path.name)
-    return "restore", shop.data / "n1" / "data" / "snapshots" / tmp_path.name
+    return "restore", shop.data / "n1" / "data" / "snapshots" / tmp_path.name, "--merge"
 
 
 def test_shell(shop):

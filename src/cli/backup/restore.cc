@@ -44,6 +44,7 @@ Status choose_item(RestoreArguments& given) {
     return fail(ErrorCode::invalid_argument, "{} is no folder of asterism backup, which the options given are for",
                 options.folders.front());
   }
+  if (options.merges) return fail(ErrorCode::invalid_argument, "--merge is for snapshots, and this is a backup");
   const std::string tables(tables::describe_tables().name);
   if (!options.keyspace.empty()) items[tables] = options.keyspace + (options.table.empty() ? "" : "/" + options.table);
   if (options.schema_only && choice.replace)
@@ -83,14 +84,14 @@ Status choose_new_name(RestoreArguments& given) {
   if (!given.new_name) return {};
   BackupChoice& choice = given.choice;
   RestoreOptions& options = given.options;
-  if (given.names_backup() && !options.table.empty()) {
+  if (!options.table.empty()) {
     TRY(options.new_table, new_table_name(options, *given.new_name));
     choice.new_item = options.keyspace + "/" + options.new_table;
     return {};
   }
   const auto service = std::ranges::find(all_services(), choice.service, &ServiceDescriptor::name);
   if (choice.item.empty() || service == all_services().end() || !service->backup.is_renamable)
-    return fail(ErrorCode::invalid_argument, "--as renames one {} of a backup, and not /", renamable_options());
+    return fail(ErrorCode::invalid_argument, "--as renames one {}, and not /", renamable_options());
   choice.new_item = *given.new_name;
   while (choice.new_item.ends_with('/')) choice.new_item.pop_back();
   if (choice.new_item.empty()) return fail(ErrorCode::invalid_argument, "--as needs a name, which cannot be /");
@@ -286,7 +287,7 @@ int run_restore(RestoreArguments& given) {
     return 0;
   }
   print_error(done ? done->error().message : "interrupted");
-  if (run.begun()) print_error("the rows written so far stay; the same command again is safe and writes it all");
+  if (run.begun()) print_error("the rows written so far stay; the same command with --merge is safe and writes it all");
   return 1;
 }
 
@@ -317,6 +318,7 @@ void add_restore(CLI::App& app, Chosen& chosen) {
   restore->add_option("--backup", given->choice.number, "The number of the backup, if not the newest")
       ->check(CLI::PositiveNumber);
   restore->add_flag("--replace", given->choice.replace, "Overwrite what the cluster has under the backup's names");
+  restore->add_flag("--merge", options.merges, "Write a snapshot into tables that exist; their later changes win");
   restore->add_option("--service", given->choice.service, "Only this service of the backup, or users, or settings");
   for (const ServiceDescriptor& service : all_services())
     if (const std::string item(service.backup.item); !item.empty())
@@ -339,8 +341,8 @@ void add_restore(CLI::App& app, Chosen& chosen) {
   add_place_options(*restore, given->place);
   restore->footer(
       "Folders are only read, and checked before anything is written. A backup overwrites nothing without --replace.\n"
-      "A snapshot is merged into the tables: every cell keeps its timestamp, so that newer data stays and restoring\n"
-      "again changes nothing. Rows that are not in the snapshot stay as well.\n" +
+      "A snapshot needs --merge for tables that exist. Every cell keeps its timestamp, so later writes and deletions\n"
+      "win, and rows that are not in the snapshot stay.\n" +
       left_out_help() + " Exit status: 0, 1 after an error, 2 for wrong usage.");
   restore->callback([given, &chosen] {
     if (given->options.folders.empty() && !given->abandons) throw CLI::RequiredError("folder");

@@ -79,6 +79,7 @@ Task<Status> RestoreRun::run() {
   CO_TRY_STATUS(choose_tables());
   doing_ = "looking at the cluster";
   CO_TRY_STATUS(co_await target_.read(*nodes_));
+  if (!is_backup_ && !options_.merges && !options_.schema_only) CO_TRY_STATUS(check_tables_are_missing());
   CO_TRY_STATUS(co_await may_write_());
   CO_TRY_STATUS(co_await make_missing());
   begun_ = latest_answer_ = core_.executor().now();
@@ -263,6 +264,18 @@ Task<Status> RestoreRun::make_keyspace(std::string name) {
 
 TablePtr RestoreRun::target_table(const TableName& name) const {
   return target_.schema->table(name.first, options_.new_table.empty() ? name.second : options_.new_table);
+}
+
+/// Even a table that looks empty may have tombstones, which hide the saved rows.
+Status RestoreRun::check_tables_are_missing() const {
+  for (const TableName& name : tables_)
+    if (const TablePtr table = target_table(name))
+      return fail(ErrorCode::already_exists,
+                  "the cluster already has the table {}.{}, whose later writes and deletions would hide the snapshot's "
+                  "rows. To go back to the snapshot, TRUNCATE the table and give --merge; to keep those changes, only "
+                  "give --merge",
+                  table->keyspace, table->name);
+  return {};
 }
 
 tables::Table RestoreRun::table_to_make(const TableName& name) {

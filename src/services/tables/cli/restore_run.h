@@ -27,6 +27,7 @@ struct RestoreOptions {
   uint32_t replicas = 0;  // of keyspaces that are made; 0: as they were
   uint32_t concurrency = 8;
   bool schema_only = false;
+  bool merges = false;  // a snapshot may be written into tables that exist
   bool json = false;
 };
 
@@ -60,6 +61,7 @@ class RestoreRun {
   Task<Status> open_folders();
   Status check_folders() const;
   Status choose_tables();
+  Status check_tables_are_missing() const;
   std::set<std::string> chosen_keyspaces() const;
   Task<Status> make_missing();
   Task<Status> make_keyspace(std::string name);
