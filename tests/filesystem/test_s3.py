@@ -164,6 +164,20 @@ def test_parts_are_joined_and_copies_outlive_their_source(nodes, bucket):
     assert found["Body"].read() == first + last and found["Metadata"] == {"k": "v"}
 
 
+def test_a_file_that_is_being_written_is_not_read_in_part(cluster, nodes, bucket):
+    s3, node, half = nodes[0], cluster.nodes[1], bytes(3 * MIB)
+    with socket.create_connection((node["address"], node["webhdfs"]), 30) as upload:
+        upload.sendall(f"PUT /webhdfs/v1/buckets/{bucket}/a?op=CREATE&user.name=root&data=true HTTP/1.1\r\n"
+                       f"Host: {node['address']}\r\nContent-Length: {2 * len(half)}\r\n\r\n".encode() + half)
+        wait_until(lambda: keys(s3, bucket) == ["a"], 30, "the file")
+        assert code_of(s3.get_object, Bucket=bucket, Key="a") == "OperationAborted"
+        assert code_of(s3.head_object, Bucket=bucket, Key="a") == "409"
+        assert code_of(s3.copy_object, Bucket=bucket, Key="b", CopySource=f"{bucket}/a") == "OperationAborted"
+        upload.sendall(half)
+        assert upload.recv(100).startswith(b"HTTP/1.1 201")
+    assert content(s3, bucket, "a") == 2 * half
+
+
 def test_hdfs_and_s3_have_the_same_files(cluster, nodes, bucket, tmp_path):
     s3, node = nodes[0], cluster.nodes[1]
     hdfs = hdfs_cli(f"{node['address']}:{node['hdfs']}")

@@ -429,6 +429,8 @@ Result<NamesMachine::Answer> NamesMachine::answer(const Question& question) cons
     case Question::kObject: {
       TRY(const Names::Content opened, objects_.answer(caller, question, answer));
       TRY_STATUS(piece_records_.add_extents(opened, answer));
+      if (question.object().has_get() && answer.entries_size() == 1)
+        TRY_STATUS(describe(from_proto(answer.entries(0)), caller.now, *answer.mutable_entries(0)));
       break;
     }
     case Question::QUESTION_NOT_SET:

@@ -234,6 +234,8 @@ Task<Checked<OpenObject>> open_to_read(Call& call, const Bucket& bucket, std::st
     const bool is_told = is_public || (!as_owner && as_owner.error().status >= 500);
     if (is_told || (is_missing && may_list_by_policy(call, bucket, key))) object = std::move(as_owner);
   }
+  if (object && object->entry.writer != 0)
+    co_return fault(409, "OperationAborted", "Another protocol is writing this file. Try again when it is closed.");
   if (object && verdict.tags && *verdict.tags != tags_in(object->attributes))
     co_return fault(503, "SlowDown", "The object has changed while the policy was asked about its tags.");
   co_return object;
