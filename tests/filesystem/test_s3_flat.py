@@ -134,6 +134,22 @@ def test_lifecycle_rules_go_by_tags_and_leave_locked_versions(nodes, name):
     assert keys(s3, name) == ["other"] and content(s3, name, "held", VersionId=held) == b""
 
 
+def test_a_lifecycle_rule_of_minio_removes_all_versions_but_uncovers_none(cluster, nodes, name):
+    s3 = nodes[0]
+    s3.create_bucket(Bucket=name, ObjectLockEnabledForBucket=True)
+    s3.put_object(Bucket=name, Key="held", Body=b"old", ObjectLockLegalHoldStatus="ON")
+    for key in "held", "plain", "plain", "plain":
+        s3.put_object(Bucket=name, Key=key, Body=b"new")
+    node = cluster.nodes[0]
+    url = f"http://{node['address']}:{node['s3']}/{name}?lifecycle"
+    rules = ("<Rule><Status>Enabled</Status><Expiration><Date>2020-01-01T00:00:00Z</Date>"
+             "<ExpiredObjectAllVersions>true</ExpiredObjectAllVersions></Expiration></Rule></LifecycleConfiguration>")
+    assert requests.put(url, data="<LifecycleConfiguration>" + rules, timeout=30).ok
+    assert requests.get(url, timeout=30).text.endswith(rules)
+    wait_until(lambda: [key for key, _ in versions(s3, name)] == ["held", "held"], 60, "the expiry", every=0.5)
+    assert content(s3, name, "held") == b"new"
+
+
 def test_nobody_deletes_a_locked_version(cluster, nodes, name, tmp_path):
     s3, named = nodes[0], {"Bucket": name, "Key": "k"}
     s3.create_bucket(Bucket=name, ObjectLockEnabledForBucket=True)

@@ -35,6 +35,7 @@ Checked<Duration> parse_days(std::string_view text) {
 
 Done read_expiration(const XmlElement& expiration, LifecycleRule& rule) {
   rule.removes_sole_markers = trim(expiration.text_of("ExpiredObjectDeleteMarker")) == "true";
+  rule.removes_all_versions = trim(expiration.text_of("ExpiredObjectAllVersions")) == "true";
   if (expiration.find("Days") != nullptr) {
     TRY(rule.age, parse_days(expiration.text_of("Days")));
   } else if (expiration.find("Date") != nullptr) {
@@ -141,6 +142,7 @@ Checked<std::vector<LifecycleRule>> LifecycleRule::parse(BytesView document) {
     for (const XmlElement& part : element.children) TRY_STATUS(read_rule_part(part, rule));
     const std::string_view status = element.text_of("Status");
     if (status != "Enabled" && status != "Disabled") return malformed_xml("Status is Enabled or Disabled");
+    rule.removes_all_versions &= document.contains(all_versions_mark);
     if (status == "Enabled") rules.push_back(std::move(rule));
   }
   return rules;
@@ -162,8 +164,17 @@ Done LifecycleRule::check(BytesView document) {
     const bool filters_objects = !rule.tags.empty() || !rule.has_size(0) || !rule.has_size(UINT64_MAX);
     if (filters_objects && (rule.upload_age || rule.removes_sole_markers))
       return invalid_request("Uploads and delete markers have neither tags nor sizes that a rule could filter by.");
+    if (rule.removes_all_versions && !rule.age && !rule.date)
+      return invalid_request("ExpiredObjectAllVersions needs Days or Date.");
+    if (rule.removes_all_versions && !rule.tags.empty()) return not_implemented("ExpiredObjectAllVersions with tags");
   }
   return {};
+}
+
+bool LifecycleRule::needs_all_versions_mark(BytesView document) {
+  if (document.contains(all_versions_mark)) return false;
+  const auto rules = parse(Bytes(document).append(all_versions_mark));
+  return rules && std::ranges::any_of(*rules, &LifecycleRule::removes_all_versions);
 }
 
 bool LifecycleRule::has_tags(const Pairs& of_object) const {
@@ -182,6 +193,11 @@ bool VersionExpiry::is_expired(const Version& version) {
   const auto is_older = [this](WallTime time, std::optional<Duration> age) {
     return age && time < aged_before(now_, *age);
   };
+  if (version.is_latest) {
+    const std::optional<WallTime> before = rule_.removes_all_versions ? rule_.expired_before(now_) : std::nullopt;
+    removes_key_ = before && !version.is_marker && rule_.has_size(version.bytes) && version.modified < *before;
+  }
+  if (removes_key_) return true;
   if (!version.is_latest) {
     const bool is_kept = newer_noncurrent_++ < rule_.noncurrent_kept;
     return !is_kept && rule_.has_size(version.bytes) && is_older(replaced_at, rule_.noncurrent_age);

@@ -26,6 +26,8 @@ WallTime aged_before(WallTime now, Duration age);
 
 struct LifecycleRule {
   static constexpr std::string_view root = "LifecycleConfiguration";
+  /// Follows a stored document whose ExpiredObjectAllVersions is in force. Earlier releases stored that unread.
+  static constexpr std::string_view all_versions_mark = "<!--all_versions-->";
 
   // It applies to the objects that have all of these.
   std::string prefix{};
@@ -39,11 +41,15 @@ struct LifecycleRule {
   std::optional<Duration> noncurrent_age{};
   uint64_t noncurrent_kept = 0;
   bool removes_sole_markers = false;
+  /// MinIO's ExpiredObjectAllVersions: an object expires with all its versions, and leaves no delete marker.
+  bool removes_all_versions = false;
 
   /// The rules that are enabled.
   static Checked<std::vector<LifecycleRule>> parse(BytesView document);
   /// For a new document: also what a stored one of an earlier release may have.
   static Done check(BytesView document);
+  /// Whether an enabled rule has ExpiredObjectAllVersions, and the document lacks all_versions_mark.
+  static bool needs_all_versions_mark(BytesView document);
   /// Objects that were written before this time have expired. None: no object has.
   std::optional<WallTime> expired_before(WallTime now) const;
   bool has_size(uint64_t bytes) const { return bytes >= bytes_min && bytes <= bytes_max; }
@@ -69,6 +75,7 @@ class VersionExpiry {
   const WallTime now_;
   WallTime replaced_at_;           // of the next version to be shown
   uint64_t newer_noncurrent_ = 0;  // likewise
+  bool removes_key_ = false;       // all versions of the present key expire
 };
 
 }  // namespace asterism::s3

@@ -47,6 +47,25 @@ TEST(S3Cors, IncompleteRulesAreRefused) {
   EXPECT_FALSE(cors("<AllowedOrigin>*.*.test</AllowedOrigin><AllowedMethod>GET</AllowedMethod>"));
 }
 
+TEST(S3Lifecycle, AllVersionsExpireWithTheLatestOnlyInAMarkedDocument) {
+  const std::string all = "<ExpiredObjectAllVersions>true</ExpiredObjectAllVersions>";
+  const std::string unmarked = lifecycle("<Expiration><Days>2</Days>" + all + "</Expiration>");
+  const std::string marked = unmarked + std::string(LifecycleRule::all_versions_mark);
+  EXPECT_TRUE(LifecycleRule::needs_all_versions_mark(unmarked));
+  EXPECT_FALSE(LifecycleRule::needs_all_versions_mark(marked));
+  EXPECT_FALSE(LifecycleRule::parse(unmarked).value().at(0).removes_all_versions);
+  EXPECT_FALSE(LifecycleRule::check(lifecycle("<Expiration>" + all + "</Expiration>")));
+
+  const LifecycleRule rule = LifecycleRule::parse(marked).value().at(0);
+  VersionExpiry versions(rule, day(10));
+  EXPECT_TRUE(versions.is_expired({.modified = day(5), .is_latest = true}));
+  EXPECT_TRUE(versions.is_expired({.modified = day(4), .is_marker = true}));
+  EXPECT_FALSE(versions.is_expired({.modified = day(9), .is_latest = true}));
+  EXPECT_FALSE(versions.is_expired({.modified = day(1)}));
+  EXPECT_FALSE(versions.is_expired({.modified = day(5), .is_marker = true, .is_latest = true}));
+  EXPECT_FALSE(versions.is_expired({.modified = day(1)}));
+}
+
 TEST(S3Lifecycle, WhatARuleCannotDoIsRefused) {
   constexpr std::string_view aborts =
       "<AbortIncompleteMultipartUpload><DaysAfterInitiation>1</DaysAfterInitiation></AbortIncompleteMultipartUpload>";

@@ -123,6 +123,11 @@ Task<Checked<Bytes>> prepare_lifecycle(BytesView text, Call& call) {
     co_return invalid_argument(
         fmt::format("{} is {} or {}.", transition_size_header, usual_transition_size, varying_transition_size));
   CO_TRY(Bytes document, Checked<Bytes>(without_spaces(text, LifecycleRule::root)));
+  if (LifecycleRule::needs_all_versions_mark(document)) {
+    // A node of the release before would only put a delete marker on the key.
+    CO_TRY_STATUS(co_await call.context.member.wait_for_level(ownership_feature_level));
+    document += LifecycleRule::all_versions_mark;
+  }
   call.common_headers.emplace_back(transition_size_header, varies ? size : usual_transition_size);
   co_return varies ? document.append(varying_mark) : document;
 }
@@ -130,6 +135,8 @@ Task<Checked<Bytes>> prepare_lifecycle(BytesView text, Call& call) {
 HttpResponse lifecycle_response(Bytes stored) {
   const bool varies = stored.ends_with(varying_mark);
   if (varies) stored.resize(stored.size() - varying_mark.size());
+  if (stored.ends_with(LifecycleRule::all_versions_mark))
+    stored.resize(stored.size() - LifecycleRule::all_versions_mark.size());
   HttpResponse response = xml_response(std::move(stored));
   response.headers.emplace_back(transition_size_header, varies ? varying_transition_size : usual_transition_size);
   return response;

@@ -120,7 +120,9 @@ Task<Done> Expiry::apply_rules(std::string name) {
   for (const LifecycleRule& rule : rules) {
     if (!context_.clock.is_trusted()) co_return fail(ErrorCode::unavailable, "this node's clock may be wrong");
     const WallTime now = context_.clock.wall_now();
-    if (const auto before = rule.expired_before(now)) CO_TRY_STATUS(co_await expire_objects(bucket, rule, *before));
+    const bool marks_objects = !rule.removes_all_versions || !bucket.has_versions();
+    if (const auto before = rule.expired_before(now); before && marks_objects)
+      CO_TRY_STATUS(co_await expire_objects(bucket, rule, *before));
     if (bucket.has_versions()) CO_TRY_STATUS(co_await expire_versions(bucket, rule, now));
     if (rule.upload_age)
       CO_TRY_STATUS(co_await expire_uploads(bucket, rule.prefix, aged_before(now, *rule.upload_age)));
@@ -169,9 +171,10 @@ Task<Done> Expiry::expire_objects(const Bucket& bucket, const LifecycleRule& rul
   }
 }
 
-/// A delete marker that this look leaves alone with its key goes at the next one.
+/// A latest version goes only as its key's last one, since an older one would take its place. One that this look
+/// leaves alone with its key goes at the next one.
 Task<Done> Expiry::expire_versions(const Bucket& bucket, const LifecycleRule& rule, WallTime now) {
-  if (!rule.noncurrent_age && !rule.removes_sole_markers && !rule.age) co_return Done();
+  if (!rule.noncurrent_age && !rule.removes_sole_markers && !rule.age && !rule.removes_all_versions) co_return Done();
   ObjectQuestion query;
   query.mutable_list()->set_prefix(rule.prefix);
   query.mutable_list()->set_max(expired_at_once);
@@ -181,6 +184,7 @@ Task<Done> Expiry::expire_versions(const Bucket& bucket, const LifecycleRule& ru
   while (true) {
     CO_TRY(const files::proto::Answer page, co_await store_.ask(administrator, bucket, "", query));
     const auto& all = page.object().listed();
+    std::vector<std::pair<std::string, ObjectStep>> latest;
     for (int i = 0; i < all.size(); ++i) {
       const ObjectAnswer::Listed& listed = all[i];
       const bool may_be_sole = i + 1 == all.size() || all[i + 1].key() != listed.key();
@@ -194,8 +198,13 @@ Task<Done> Expiry::expire_versions(const Bucket& bucket, const LifecycleRule& ru
       step.set_version(listed.number());
       step.mutable_condition()->set_is_noncurrent(listed.is_noncurrent());
       step.mutable_condition()->set_is_sole(!listed.is_noncurrent());
-      removals.spawn(expire(bucket, rule, listed.key(), std::move(step)));
+      if (listed.is_noncurrent())
+        removals.spawn(expire(bucket, rule, listed.key(), std::move(step)));
+      else
+        latest.emplace_back(listed.key(), std::move(step));
     }
+    co_await removals.join();
+    for (auto& [key, step] : latest) removals.spawn(expire(bucket, rule, std::move(key), std::move(step)));
     co_await removals.join();
     if (!page.more()) co_return Done();
     query.mutable_list()->set_after(all.rbegin()->key());

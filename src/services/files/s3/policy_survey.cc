@@ -4,6 +4,7 @@
 #include "engine/runtime/timeout.h"
 #include "services/files/object_attributes.h"
 #include "services/files/s3/access.h"
+#include "services/files/s3/bucket_rules.h"
 
 namespace asterism::s3 {
 
@@ -13,10 +14,8 @@ Task<std::vector<std::string>> PolicySurvey::find_flaws() {
   const bool can_be_mended = store_.files().context().member.cluster.level() >= ownership_feature_level;
   // A lookup would create the namespace.
   if (can_be_mended && store_.files().names().exists()) (void)co_await with_timeout(search_limit, search());
-  std::vector<std::string> sentences;
-  for (const auto& [bucket, flaw] : flaws_)
-    sentences.push_back(fmt::format("the policy of the bucket {} must be set again: {}", bucket, flaw));
-  co_return sentences;
+  const auto sentences = flaws_ | std::views::values;
+  co_return std::vector(sentences.begin(), sentences.end());
 }
 
 Task<Status> PolicySurvey::search() {
@@ -50,7 +49,10 @@ Task<Status> PolicySurvey::check(std::string name) {
   if (!bucket || flaws_.size() >= reported_max) co_return Status();
   const BytesView stored = attribute_of(bucket->attributes, object_attribute::policy);
   if (auto flaw = policy::Policy::find_flaw(stored, known_principals(store_.files().context())))
-    flaws_[name] = std::move(*flaw);
+    flaws_[name] = fmt::format("the policy of the bucket {} must be set again: {}", name, *flaw);
+  else if (LifecycleRule::needs_all_versions_mark(attribute_of(bucket->attributes, object_attribute::lifecycle)))
+    flaws_[name] = fmt::format(
+        "ExpiredObjectAllVersions takes effect when the lifecycle rules of the bucket {} are set again", name);
   co_return Status();
 }
 

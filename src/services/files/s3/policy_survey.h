@@ -1,4 +1,5 @@
-// Finds the policies that an earlier release has stored and that do not do all that they say, for `asterism status`.
+// Finds the policies and lifecycle rules that an earlier release has stored and that do not do all that they say, for
+// `asterism status`.
 #pragma once
 
 #include <map>
