@@ -285,9 +285,34 @@ def truncate(jobs, path, size):
     assert jobs.webhdfs("POST", path, "TRUNCATE", params={"newlength": size}).ok
 
 
+@pytest.mark.parametrize("how", ["replaced", "overwritten"])
+def test_a_corrected_file_stops_the_schedule_until_it_is_back(jobs, how):
+    def write(content):
+        if how == "replaced":
+            assert jobs.webhdfs("PUT", path, "CREATE", data=content, params={"overwrite": "true"}).ok
+        else:
+            truncate(jobs, path, 0)
+            append(jobs, path, content)
+
+    path = f"/{how}/monday.csv"
+    jobs.put(path, b"tea,10\ntea,20\n")
+    options = "sum", "-every", "1h", "-key", 1, "-value", 2, "-separator", ",", "-input", f"/{how}", "-output", f"/{how}-sums"
+    schedule = jobs.run(*options)["schedule"]
+    wait_for_runs(jobs, schedule, 1)
+    write(b"tea,11\ntea,20\n")
+    jobs.run(*options, "-amend", schedule)
+    assert "would count twice" in wait_for_failure(jobs, schedule)
+    assert jobs.text(f"/{how}-sums") == "tea\t30\n"
+    write(b"tea,10\ntea,20\ntea,1\n")
+    jobs.run(*options, "-amend", schedule)
+    wait_for_runs(jobs, schedule, 2)
+    assert jobs.text(f"/{how}-sums") == "tea\t31\n"
+    jobs.json("stop", schedule)
+
+
 def test_a_file_that_is_written_anew_is_read_from_its_start(jobs):
     jobs.put("/anew/f", b"a\n" * 5)
-    with Stepped(jobs, "anew", "wordcount") as schedule:
+    with Stepped(jobs, "anew", "wordcount", "-count-rewritten") as schedule:
         truncate(jobs, "/anew/f", 0)
         append(jobs, "/anew/f", b"b\n" * 5)
         assert schedule.look() == {"a": 5, "b": 5}
@@ -299,7 +324,7 @@ def test_a_file_that_is_written_anew_is_read_from_its_start(jobs):
 
 def test_a_file_that_loses_its_last_line_is_not_counted_again(jobs):
     jobs.put("/shorter/f", b"a\n" * 50_000 + b"b\n")
-    with Stepped(jobs, "shorter", "wordcount") as schedule:
+    with Stepped(jobs, "shorter", "wordcount", "-count-rewritten") as schedule:
         truncate(jobs, "/shorter/f", 100_000)
         assert schedule.look() == {"a": 50_000, "b": 1}
         append(jobs, "/shorter/f", b"c\n")
@@ -443,9 +468,11 @@ def test_a_partition_that_has_lost_what_was_read_is_read_from_its_start(tmp_path
         produce(cluster, "single", [b"grown"] * 5, partition=grown)
         produce(cluster, "single", [b"short"] * 2, partition=short)
         jobs.run(*options, "-amend", schedule)
+        assert "has lost records that were read" in wait_for_failure(jobs, schedule)
+        jobs.run(*options, "-count-rewritten", "-amend", schedule)
         wait_for_runs(jobs, schedule, 2)
         assert jobs.text("/single") == "grown\t5\nold\t6\nshort\t2\n"
-        assert jobs.command("schedules", schedule).stdout.count("has lost records that were read") == 2
+        assert jobs.command("schedules", schedule).stdout.count("They stay counted") == 2
 
 
 def test_a_pattern_may_lose_all_its_files(jobs):

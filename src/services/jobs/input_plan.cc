@@ -255,10 +255,12 @@ Task<Status> InputPlan::keep_new_records(proto::Piece& whole, const proto::Posit
     CO_TRY(const uint64_t found, co_await digest_before(whole, read->offset()));
     has_lost_records = found != 0 && found != read->last_digest();
   }
-  if (has_lost_records)
-    add_notice(after, fmt::format("partition {} of {} has lost records that were read, before offset {}. They stay "
-                                  "counted, and it was read from its start",
-                                  whole.partition(), spec_.inputs[whole.input()].text(), read->offset()));
+  if (has_lost_records) {
+    const std::string loss = fmt::format("partition {} of {} has lost records that were read, before offset {}",
+                                         whole.partition(), spec_.inputs[whole.input()].text(), read->offset());
+    CO_TRY_STATUS(check_may_count_rewritten(spec_, loss));
+    add_notice(after, loss + ". They stay counted, and it was read from its start");
+  }
   CO_TRY(const uint64_t last_digest, co_await digest_before(whole, end));
   partition.set_last_digest(last_digest);
   const uint64_t from = read != nullptr && !has_lost_records ? read->offset() : start;

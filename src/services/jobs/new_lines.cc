@@ -35,6 +35,15 @@ void add_notice(proto::Position& position, std::string notice) {
   if (position.notices_size() > file_notices_max) position.mutable_notices()->erase(position.notices().begin());
 }
 
+Status check_may_count_rewritten(const Spec& spec, std::string_view change) {
+  if (spec.counts_rewritten) return {};
+  return fail(
+      ErrorCode::invalid_argument,
+      "{}, and what was read of it would count twice. If it holds only new input, repeat the schedule's command "
+      "with -count-rewritten and -amend. For totals of the input as it is now, start a schedule with -update",
+      change);
+}
+
 NewLines::NewLines(ServiceContext& context, std::string user, const Spec& spec, const proto::Position& before,
                    const std::set<uint64_t>& listed, proto::Position& after)
     : context_(context), user_(std::move(user)), spec_(spec), after_(after) {
@@ -143,6 +152,7 @@ Task<Result<uint64_t>> NewLines::counted_of_known(const File& known) {
     CO_TRY(is_intact, co_await has({0, known.read_bytes()}, known.fingerprint()));
   }
   if (is_intact) co_return known.read_bytes();
+  CO_TRY_STATUS(check_may_count_rewritten(spec_, about_file(whole_.path(), "it was cut or overwritten")));
   CO_TRY(const bool has_other_lines, co_await has({0, known.last_start()}, known.fingerprint_before_last()));
   if (known.last_start() > 0 && has_other_lines) {
     notice(whole_.path(),
@@ -163,6 +173,7 @@ Task<Result<uint64_t>> NewLines::counted_of_replaced() {
   const File& former = *gone_.at(id->second);
   CO_TRY(const bool is_same, co_await has({0, former.read_bytes()}, former.fingerprint()));
   if (!is_same) {
+    CO_TRY_STATUS(check_may_count_rewritten(spec_, about_file(whole_.path(), "it was replaced")));
     notice(whole_.path(), "it was replaced. The former file stays counted, and the new one was read from its start");
     co_return 0;
   }

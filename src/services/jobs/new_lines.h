@@ -17,7 +17,11 @@ inline constexpr size_t gone_files_max = 1024;
 /// Drops the oldest notice beyond file_notices_max.
 void add_notice(proto::Position& position, std::string notice);
 
-/// One look at the files of a step. Errors: those of FileAccess; unavailable if a file changes meanwhile.
+/// For input that has replaced what a step has read. Errors: invalid_argument, unless the step counts it as new.
+Status check_may_count_rewritten(const Spec& spec, std::string_view change);
+
+/// One look at the files of a step. Errors: those of FileAccess; unavailable if a file changes meanwhile;
+/// those of check_may_count_rewritten().
 class NewLines {
  public:
   /// `listed`: the ids of all files of the input. Files and notices go to `after`. The context, the spec and both

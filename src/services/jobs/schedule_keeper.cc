@@ -10,6 +10,8 @@ namespace {
 
 constexpr Duration look_every = 500ms, keeper_pause = 1s;
 constexpr size_t schedule_error_bytes_max = 1024;
+/// Earlier nodes refuse -count-rewritten.
+constexpr FeatureLevel rewritten_input_feature_level = 20;
 
 bool overlap(const std::string& a, const std::string& b) {
   return (a + "/").starts_with(b + "/") || (b + "/").starts_with(a + "/");
@@ -68,6 +70,7 @@ Task<Result<Submitted>> add_schedule(ServiceContext& context, JobGroup& group, s
   std::vector<std::string> replaced_directories;
   for (JobRequest& request : steps) {
     CO_TRY(const Spec spec, parse_spec(request.arguments, request.owner));
+    if (spec.counts_rewritten) CO_TRY_STATUS(co_await context.member.wait_for_level(rewritten_input_feature_level));
     const bool first = schedule.steps().empty();
     if (first) schedule.set_every_ms(spec.every_ms);
     if (first) schedule.set_id(spec.amends);

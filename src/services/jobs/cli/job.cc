@@ -39,6 +39,7 @@ constexpr const char* run_help =
   -force               With -update: do not skip it
   -every 5m            The cluster runs the job again and again, on what is new in its input
   -amend N             With -every: schedule N goes on with these options and files, and keeps its totals
+  -count-rewritten     With -every: a file that is cut or overwritten holds new lines, as a rotated log does
 
 Built-in jobs, named first; a COLUMN is a number or a name:
   wordcount  distinct  grep PATTERN

@@ -241,6 +241,7 @@ class SpecParser {
                                             {"-update", spec_.update},
                                             {"-force", spec_.force},
                                             {"-left", spec_.left_join},
+                                            {"-count-rewritten", spec_.counts_rewritten},
                                             {"-skip-bad-lines", spec_.skip_bad_lines},
                                             {"-skip-bad-rows", spec_.skip_bad_rows}};
     for (const auto& [name, flag] : flags)
@@ -587,6 +588,7 @@ class SpecParser {
     if (spec_.inputs.empty()) return wrong_option("-input is missing");
     if (!given_.contains("-output")) return wrong_option("-output is missing");
     if (spec_.amends != 0 && spec_.every_ms == 0) return wrong_option("-amend needs -every");
+    if (spec_.counts_rewritten && spec_.every_ms == 0) return wrong_option("-count-rewritten needs -every");
     if (spec_.output.name == "/") return wrong_option("-output cannot be /");
     if (spec_.output.kind == Place::Kind::topic && !spec_.output.columns.empty())
       return wrong_option("a topic as output has no columns");

@@ -72,7 +72,8 @@ struct Spec {
   bool json = false;    // each line is an object
   bool header = false;  // the first record of each file names its columns
   bool skip_bad_lines = false, binary_input = false;
-  bool skip_bad_rows = false;  // that the output's table refuses
+  bool skip_bad_rows = false;     // that the output's table refuses
+  bool counts_rewritten = false;  // a schedule takes input that replaces what it has read as new
 
   Command mapper, combiner, reducer;
   bool aggregate = false, exit_code_fails = true;
