@@ -584,6 +584,15 @@ def test_roles_have_their_rights_in_the_catalog_and_only_the_owner_has_the_files
             for method, path, body in [("POST", "/pay", {"updates": [{"action": "set-properties"}]}), ("DELETE", "/pay", None),
                                        ("POST", "", {"name": "own", "schema": {}})]:
                 assert rest(cluster, method, "namespaces/public/tables" + path, body, auth=("bob", PASSWORD)).status_code == 403
+            ada("CREATE TABLE report (n int); CREATE TABLE one (n int); INSERT INTO one VALUES (1)")
+            ada("CREATE MATERIALIZED VIEW totals AS SELECT n FROM one")
+            grant("GRANT SELECT ON RELATION report TO bob; GRANT SELECT ON RELATION totals TO bob")
+            ada("CREATE OR REPLACE MATERIALIZED VIEW totals AS SELECT 2 * n AS n FROM one")
+            assert bob("TABLE report") == [] and bob("TABLE totals") == [(2,)]
+            ada("DROP TABLE report")
+            ada("CREATE TABLE report (salary int)")
+            with pytest.raises(errors.InsufficientPrivilege, match="report"):
+                bob("TABLE report")
             grant("DROP ROLE ada")
             with pytest.raises(errors.InsufficientPrivilege, match="its owner ada"):
                 bob("TABLE pay")

@@ -294,6 +294,9 @@ Status AccessState::change(BytesView command) {
     case access::AccessCommand::kForget:
       forget_now(parsed.forget());
       return {};
+    case access::AccessCommand::kForgetAll:
+      for (const std::string& resource : parsed.forget_all().resources()) forget_now(resource);
+      return {};
     case access::AccessCommand::kFound:
       if (has_superuser()) return fail(ErrorCode::already_exists, "there is a superuser already");
       TRY_STATUS(found_now(from_proto(parsed.found())));
@@ -489,6 +492,12 @@ Bytes AccessState::change_verifiers(const std::string& role, const std::vector<S
   out.set_role(role);
   for (const ScramHash hash : removed) out.add_removed_sha512(hash == ScramHash::sha512);
   for (const PasswordVerifier& verifier : set) to_proto(verifier, *out.add_set());
+  return serialized(command);
+}
+
+Bytes AccessState::forget_all(const std::vector<std::string>& resources) {
+  access::AccessCommand command;
+  command.mutable_forget_all()->mutable_resources()->Assign(resources.begin(), resources.end());
   return serialized(command);
 }
 

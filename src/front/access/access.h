@@ -17,6 +17,8 @@
 
 namespace asterism {
 
+inline constexpr FeatureLevel own_rights_feature_level = 20;
+
 /// By resource.
 using Grants = std::map<std::string, PermissionSet>;
 
@@ -111,6 +113,8 @@ class AccessState final : public MetadataSection {
                                 const std::vector<PasswordVerifier>& set);
   /// Drops all grants on a resource that is gone, and on everything below it.
   static Bytes forget(const std::string& resource);
+  /// The same for several, from own_rights_feature_level on.
+  static Bytes forget_all(const std::vector<std::string>& resources);
   /// Creates the role unless a superuser exists that can log in: then already_exists.
   static Bytes found(const Role& role);
 

@@ -1,6 +1,8 @@
 #include "services/streams/catalog/section.h"
 
 #include "engine/base/parse_proto.h"
+#include "front/access/access.h"
+#include "front/access/resource_pattern.h"
 #include "services/streams/catalog/replay.h"
 
 namespace asterism::streams {
@@ -23,6 +25,20 @@ Task<Status> CatalogSection::reach(uint64_t version) {
 
 Task<Status> CatalogSection::change(const proto::CatalogChange& change) {
   CO_TRY_STATUS(co_await member_.metadata.propose(section_name, change.SerializeAsString(), deadline()));
+  co_return Status();
+}
+
+Task<Status> CatalogSection::change_and_end_grants(const proto::CatalogChange& change) {
+  CO_TRY(const std::shared_ptr<const Schema> after, schema_->changed(change));
+  std::vector<std::string> ended;
+  for (const auto& [name, relation] : schema_->by_name)
+    if (const auto next = after->by_name.find(name);
+        next == after->by_name.end() || next->second->owner != relation->owner)
+      ended.push_back(named_resource(relation_resources, name));
+  if (ended.empty() || member_.cluster.level() < own_rights_feature_level) co_return co_await this->change(change);
+  Bytes record = MetadataState::encode_records(section_name, change.SerializeAsString(), AccessState::section_name,
+                                               AccessState::forget_all(ended));
+  CO_TRY_STATUS(co_await member_.metadata.propose_record(std::move(record), deadline()));
   co_return Status();
 }
 

@@ -6,6 +6,9 @@
 
 namespace asterism::streams {
 
+/// Permissions are granted ON RELATION name. A relation's owner has all of them.
+inline constexpr std::string_view relation_resources = "relations";
+
 /// Used by one core. The member must outlive it.
 class CatalogSection final : public MetadataSection {
  public:
@@ -19,6 +22,9 @@ class CatalogSection final : public MetadataSection {
   Task<Status> reach(uint64_t version);
   /// Errors: those of Schema::changed() and of MetadataService::propose().
   Task<Status> change(const proto::CatalogChange& change);
+  /// The same for a change of schema(). In the same step it ends the grants on the names that it frees, or gives to
+  /// another owner.
+  Task<Status> change_and_end_grants(const proto::CatalogChange& change);
 
   Result<Bytes> apply(uint64_t index, BytesView command) override;
   Bytes snapshot() const override;

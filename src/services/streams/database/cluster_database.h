@@ -9,9 +9,6 @@
 
 namespace asterism::streams {
 
-/// Permissions are granted ON RELATION name. A relation's owner has all of them.
-inline constexpr std::string_view relation_resources = "relations";
-
 class ClusterDatabase final : public Database {
  public:
   /// The arguments must outlive it.

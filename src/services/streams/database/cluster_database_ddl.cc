@@ -232,7 +232,7 @@ Task<PlannedChange> ClusterDatabase::change_catalog(Draft* draft, PlanChange pla
     CO_TRY(const proto::CatalogChange proposed,
            draft != nullptr ? draft->announcement(*cluster, *seen, change) : change);
     Status changed;
-    if (cluster->is_changed_by(proposed)) changed = co_await flows_.catalog.change(proposed);
+    if (cluster->is_changed_by(proposed)) changed = co_await flows_.catalog.change_and_end_grants(proposed);
     if (changed && draft != nullptr) CO_TRY_STATUS(draft->add(*seen, change));
     const bool has_marked = draft != nullptr && std::ranges::any_of(proposed.put(), &proto::Definition::replaced_by);
     // No step after that of an empty write takes writes by an older catalog.
