@@ -6,8 +6,9 @@ namespace asterism {
 
 namespace {
 
-/// No role has this name. Backups have the item only where the grants to everyone are not the default.
-constexpr const char* everyone_item = "*/";
+/// No role has these names. Both items hold the grants to everyone, as their difference from the default. The first is
+/// from before AccessState::requires_grants(), so its default grants are not restored.
+constexpr const char *earlier_everyone_item = "*/", *everyone_item = "*//";
 
 struct SavedUsers {
   std::vector<Role> roles;
@@ -21,7 +22,8 @@ Task<Result<SavedUsers>> read_saved_users(BackupReader& in) {
     CO_TRY(const std::optional<BackupRecord> head, co_await in.next_head());
     if (!head) co_return SavedUsers{std::move(roles), std::move(everyone)};
     AccessState scratch;
-    if (head->item == everyone_item && scratch.apply(0, head->value)) {
+    if ((head->item == everyone_item || head->item == earlier_everyone_item) && scratch.apply(0, head->value)) {
+      if (head->item == earlier_everyone_item) CO_TRY_STATUS(scratch.apply(0, AccessState::require_grants({})));
       everyone = scratch.grants_to_everyone();
       continue;
     }
@@ -49,9 +51,9 @@ Task<Status> UsersBackup::save(std::string, BackupWriter& out) {
     for (const std::string& parent : role.member_of) CO_TRY_STATUS(co_await out.add({}, parent));
   }
   const Grants standard = AccessState::default_grants_to_everyone();
-  if (access_.grants_to_everyone() != standard)
-    CO_TRY_STATUS(
-        co_await out.add(everyone_item, AccessState::change_grants({}, standard, access_.grants_to_everyone())));
+  if (access_.requires_grants() || access_.grants_to_everyone() != standard)
+    CO_TRY_STATUS(co_await out.add(access_.requires_grants() ? everyone_item : earlier_everyone_item,
+                                   AccessState::change_grants({}, standard, access_.grants_to_everyone())));
   co_return Status();
 }
 
@@ -68,9 +70,10 @@ Task<Status> UsersBackup::restore(RestoreOrder order, BackupReader& in) {
   std::vector<Role>& roles = users.roles;
   if (users.everyone) {
     const Grants present = access_.grants_to_everyone();
-    if (order.replace || present == AccessState::default_grants_to_everyone())
+    if (order.replace || present.empty() ||
+        (!access_.requires_grants() && present == AccessState::default_grants_to_everyone()))
       CO_TRY_STATUS(co_await propose(AccessState::change_grants({}, present, *users.everyone)));
-    else
+    else if (present != *users.everyone)
       in.note("the grants to everyone were changed here, and stay as they are");
   }
   std::erase_if(roles, [&](const Role& saved) {
@@ -118,6 +121,7 @@ Task<Status> SettingsBackup::restore(RestoreOrder order, BackupReader& in) {
   while (true) {
     CO_TRY(const std::optional<BackupRecord> head, co_await in.next_head());
     if (!head) co_return Status();
+    if (head->item == ClusterSettings::strict_access_name) continue;
     if (!order.replace) CO_TRY_STATUS(check_unchanged(*head));
     const Instant deadline = member_.ports.executor.now() + decide_limit;
     CO_TRY_STATUS(co_await member_.metadata.propose(ClusterState::section_name,

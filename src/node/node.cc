@@ -317,6 +317,7 @@ Task<Status> Node::start_all() {
     CO_TRY_STATUS(parts.shard_service->start_upkeep([&parts] { return parts.may_leave(); }));
   }
   parts.tasks.spawn(parts.mark_levels());
+  if (parts.config.authentication) parts.tasks.spawn(parts.require_grants());
   parts.tasks.spawn(parts.keep_marking_log_end());
   parts.tasks.spawn(parts.record_divergences());
   parts.tasks.spawn(parts.shard_service->measure_load());

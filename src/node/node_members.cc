@@ -225,6 +225,8 @@ Task<Status> Node::give_up(NodeId node, Instant deadline, bool lose_data) {
 }
 
 Task<Status> Node::set(std::string name, std::string value, Instant deadline) {
+  if (name == ClusterSettings::strict_access_name)
+    co_return fail(ErrorCode::not_found, "there is no setting '{}': roles always need grants", name);
   CO_TRY_STATUS(co_await parts_->member->metadata.propose(ClusterState::section_name,
                                                           ClusterState::set_command(name, value), deadline));
   co_return Status{};

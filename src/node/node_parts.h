@@ -150,6 +150,8 @@ struct Node::Parts {
   Task<Status> skip_needless_rebuild();
   Task<Status> join();
   Task<void> found_superuser();
+  Task<void> require_grants();
+  Task<Result<std::map<std::string, Grants>>> grants_for_stored_uses(Instant deadline);
   Task<void> rebuild();
   Task<void> refill();
   bool is_rebuilding() const { return lacks_rows || refilling; }

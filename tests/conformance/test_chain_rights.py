@@ -85,10 +85,15 @@ def test_every_method_that_rewrites_is_refused_and_audited(guarded):
     assert len(audited(guarded, "edith")) == len(OF_ETHEREUM) + len(OF_BITCOIN) + 1
 
 
-def test_transactions_and_plain_blocks_need_no_grant(guarded):
+def test_transactions_and_plain_blocks_need_modify(guarded):
     user(guarded, "add", "joan")
-    for each in [("eth_sendTransaction", {"from": ACCOUNT, "to": ACCOUNT}), ("evm_mine",), ("hardhat_mine", 2, 1),
-                 ("evm_snapshot",), ("anvil_dumpState",)]:
+    changes = [("eth_sendTransaction", {"from": ACCOUNT, "to": ACCOUNT}), ("evm_mine",), ("hardhat_mine", 2, 1),
+               ("evm_snapshot",), ("eth_sign", ACCOUNT, "0x00")]
+    for chain, *each in [("ethereum", *each) for each in changes] + [("bitcoin", "generatetodescriptor", 1, "raw(51)")]:
+        assert "needs the permission MODIFY ON CHAIN" in call(guarded, chain, "joan", *each)["error"]["message"], each
+    assert all("result" in call(guarded, "ethereum", "joan", each) for each in ("eth_blockNumber", "eth_newBlockFilter"))
+    user(guarded, "grant", "joan", "modify", "--on", "all chains")
+    for each in [*changes, ("anvil_dumpState",)]:
         assert "result" in call(guarded, "ethereum", "joan", *each), each
     assert len(call(guarded, "bitcoin", "joan", "generatetodescriptor", 1, "raw(51)")["result"]) == 1
     assert audited(guarded, "joan") == []

@@ -25,6 +25,9 @@ def guarded(tmp_path_factory):
         added = command("user", "add", "grace", "--data", running.data, "--login-file", folder / "admin",
                         "--password-file", folder / "grace")
         assert added.returncode == 0, added.stderr
+        granted = command("user", "grant", "grace", "modify", "--on", "file /letter", "--data", running.data,
+                          "--login-file", folder / "admin")
+        assert granted.returncode == 0, granted.stderr
         yield running
 
 

@@ -52,6 +52,9 @@ def post(cluster, login, path, value, **headers):
 def test_users_act_in_their_own_names(guarded):
     admin, grace = "admin:lovelace-1815", "grace:cobol-1959"
     post(guarded, admin, "/cql", {"statement": "CREATE ROLE grace WITH LOGIN = true AND PASSWORD = 'cobol-1959'"})
+    assert "grace may not" in post(guarded, grace, "/files/directory", {"path": "/letters"})[1]
+    for resource in "FILE '/letters'", "CHAIN ethereum":
+        post(guarded, admin, "/cql", {"statement": f"GRANT MODIFY ON {resource} TO grace"})
     assert post(guarded, grace, "/files/directory", {"path": "/letters"}) == (200, {})
     assert post(guarded, admin, "/files/directory", {"path": "/letters/sent"}) == (200, {})
     assert post(guarded, grace, "/files/list", {"path": "/letters"})[1]["entry"]["owner"] == "grace"

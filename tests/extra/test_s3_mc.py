@@ -68,7 +68,10 @@ def test_users_get_their_secrets_and_policies(tmp_path):
 
         create_policy("Deny", fails=True)
         create_policy("Allow")
+        s3.create_bucket(Bucket="builds")
+        s3.put_object(Bucket="builds", Key="a")
         mc("admin", "policy", "detach", "here", "readwrite", "--user", "app")
+        assert code_of(s3.delete_object, Bucket="builds", Key="a") == "AccessDenied", "its own bucket"
         assert code_of(s3.get_object, Bucket="uploads", Key="private/a") == "AccessDenied"
         mc("admin", "policy", "attach", "here", "missing", "--user", "app", fails=True)
         mc("admin", "policy", "attach", "here", "reader", "--user", "app")

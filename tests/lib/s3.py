@@ -50,12 +50,13 @@ class Endpoint:
 
 @contextlib.contextmanager
 def guarded_cluster(folder, roles=(), **options):
-    """One node with logins. Its function `endpoint(role)` signs as that role."""
+    """One node with logins, whose roles have all grants on /buckets. Its function `endpoint(role)` signs as that role."""
     password = folder / "password"
     password.write_text(PASSWORD)
     with Cluster(folder / "data", **{"nodes": 1, **options}, authentication=True, admin_password_file=password) as cluster:
         if roles:
-            statements = "; ".join(f"CREATE ROLE {role} WITH LOGIN = true AND PASSWORD = '{PASSWORD}'" for role in roles)
+            statements = "; ".join(f"CREATE ROLE {role} WITH LOGIN = true AND PASSWORD = '{PASSWORD}'; "
+                                   f"GRANT ALL ON FILE '/buckets' TO {role}" for role in roles)
             done = command("cql", "-e", statements, "--user", "admin", "--password-file", password, "--data", cluster.data)
             assert done.returncode == 0, done.stderr
         cluster.endpoint = lambda role, **more: Endpoint(cluster, key=access_key(cluster, role), **more)

@@ -195,10 +195,8 @@ def test_delegation_tokens_are_refused(cluster):
     assert admin.ask(41, 2, b"\0", skip=0).number("h") == 61
 
 
-def test_the_grant_to_everyone_can_be_revoked_and_backups_have_that(cluster, tmp_path):
-    assert permissions(cluster, "*") == {("<all groups>", "SELECT")}
-    assert listed(python_admin(cluster), "*") == {("READ", "GROUP", "*", "LITERAL")}
-    user(cluster, "revoke", "*", "select", "--on", "all groups")
+def test_everyone_has_no_grant_at_first_and_backups_have_later_ones(cluster, tmp_path):
+    assert permissions(cluster, "*") == set() and listed(python_admin(cluster), "*") == set()
     user(cluster, "grant", "*", "select", "--on", "group open-*")
     assert WireAdmin(cluster, "admin", PASSWORD).set_credential("kim", SHA512, "hers") == 0
     run(cluster, "backup", tmp_path / "backup")

@@ -25,6 +25,7 @@ def test_topics_without_a_permission_are_hidden(tmp_path):
             future.result(20)
         user("add", "ada", "--password-file", secret)
         user("grant", "ada", "select", "--on", "topic open")
+        user("grant", "ada", "select", "--on", "all groups")
         cluster.login = "admin", PASSWORD
         share([Assigned(cluster, "admins", "a", regex=".*")], 2)
         assert describe(cluster, "admins")[2] == [(1, {"open": [0], "closed": [0, 1]})]

@@ -74,6 +74,7 @@ def test_rights(cluster):
     user(cluster, "grant", "ada", "modify", "--on", "topic orders")
     assert produce(cluster, "orders") is None
     assert "orders" in admin.list_topics(timeout=20).topics
+    user(cluster, "grant", "ada", "select", "--on", "group g")
     consumer = confluent_kafka.Consumer({**settings(cluster), "group.id": "g", "auto.offset.reset": "earliest"})
     consumer.subscribe(["orders"])
     message = consumer.poll(20)
@@ -114,16 +115,11 @@ def test_transactions_and_groups_need_their_own_permissions(cluster):
         finally:
             consumer.close()
 
+    user(cluster, "grant", "ada", "select", "--on", "group billing")
     assert copy("billing") == "TRANSACTIONAL_ID_AUTHORIZATION_FAILED"
     user(cluster, "grant", "ada", "modify", "--on", "transactional id billing-*")
     wait_until(lambda: copy("billing") is None, 20, "the permission")
-    user(cluster, "grant", "ada", "select", "--on", "group billing")
-    user(cluster, "revoke", "*", "select", "--on", "all groups")
-    try:
-        wait_until(lambda: copy("other") == "GROUP_AUTHORIZATION_FAILED", 20, "the revocation")
-        assert copy("billing") is None
-    finally:
-        user(cluster, "grant", "*", "select", "--on", "all groups")
+    assert copy("other") == "GROUP_AUTHORIZATION_FAILED"
 
 
 def test_rights_end_with_their_topic(cluster):

@@ -177,12 +177,13 @@ def test_a_member_needs_select_on_the_group_and_the_topic(tmp_path):
         configure(cluster, "hers")
         cluster.login = "ada", password
         member = Sharer(cluster, "hers", "a", "closed")
+        user("grant", "ada", "select", "--on", "group hers")
         assert member.heartbeat() == TOPIC_FORBIDDEN
         user("grant", "ada", "describe", "--on", "topic closed")
         assert member.join().try_fetch(1) == (TOPIC_FORBIDDEN, {})
         user("grant", "ada", "select", "--on", "topic closed")
         assert member.fetch(1) == {0: 1}
-        user("revoke", "*", "select", "--on", "all groups")
+        user("revoke", "ada", "select", "--on", "group hers")
         assert member.try_fetch(1) == (GROUP_FORBIDDEN, {})
 
 

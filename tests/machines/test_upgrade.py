@@ -9,6 +9,7 @@ import subprocess
 import tempfile
 
 import pytest
+import requests
 
 import cluster as cluster_module
 import databases
@@ -17,7 +18,7 @@ from cluster import ASTERISM, ROOT, Cluster, await_check, command, find_paths, o
 from feeds import take_messages
 from postgresql import postgresql
 from queues import connect
-from s3 import Endpoint, content, fs, set_secret
+from s3 import PASSWORD, Endpoint, content, fs, guarded_cluster, set_secret
 from views import Sql
 
 pytestmark = pytest.mark.extra(seconds=2400, prints=True)
@@ -152,6 +153,43 @@ def test_every_service_is_written_while_the_nodes_of_e5120cd7_are_upgraded(tmp_p
         restart_with_secret(cluster, 2, "right")
         assert {key: content(Endpoint(cluster, 2).boto(attempts=10), "vault", key) for key in objects} == objects
         assert command("verify", "--data", cluster.data, timeout=180).returncode == 0
+
+
+def test_what_roles_have_stored_at_e5120cd7_keeps_its_files(tmp_path, monkeypatch):
+    def put(path, text):
+        (tmp_path / "text").write_text(text)
+        fs(cluster, "put", tmp_path / "text", path)
+
+    def cat(path):
+        return command("fs", "cat", path, "--data", cluster.data).stdout
+
+    def status_for_ada(path):
+        return requests.get(f"http://{node['address']}:{node['webhdfs']}/webhdfs/v1{path}?op=OPEN", auth=("ada", PASSWORD),
+                            timeout=30).status_code
+
+    monkeypatch.setattr(cluster_module, "ASTERISM", str(program_of("e5120cd7")))
+    with guarded_cluster(tmp_path, ["ada"]) as cluster:
+        node, login = cluster.nodes[0], ("--password-file", tmp_path / "password")
+        must(cluster, "cql", "--user", "admin", *login, "-e",
+             "GRANT CREATE ON ALL RELATIONS TO ada; GRANT MODIFY ON CHAIN ethereum TO ada")
+        fs(cluster, "mkdir", "/words", "/numbers")
+        for path, text in ("/words/a", "tea\n"), ("/numbers/a.csv", "n\n1\n"), ("/secret", "x"):
+            put(path, text)
+        must(cluster, "job", "run", "--user", "ada", "wordcount", "-every", "1s", "-input", "/words", "-output", "/counts")
+        with Sql(cluster, user="ada", password=PASSWORD) as ada:
+            ada("CREATE TABLE numbers (n int) WITH (file = '/numbers', format = 'csv', header = true)")
+            ada("CREATE MATERIALIZED VIEW total AS SELECT sum(n) FROM numbers")
+        wait_until(lambda: cat("/counts/part-00000") == "tea\t1\n", 60, "the first run", every=0.5)
+        assert status_for_ada("/secret") == 200
+
+        stop_and_upgrade(cluster, monkeypatch)
+        wait_until(lambda: status_for_ada("/secret") == 403, 60, "the need for grants", every=0.2)
+        put("/words/b", "tea\n")
+        put("/numbers/b.csv", "n\n2\n")
+        wait_until(lambda: cat("/counts/part-00000") == "tea\t2\n", 60, "a run after the upgrade", every=0.5)
+        with Sql(cluster, user="ada", password=PASSWORD) as ada:
+            ada("REFRESH MATERIALIZED VIEW total")
+            assert ada("TABLE total") == [(3,)]
 
 
 def test_a_cluster_of_b3e2d856_in_two_datacenters_is_upgraded_and_stretched_under_load(tmp_path, monkeypatch):

@@ -49,8 +49,7 @@ void add_settings(CLI::App& app, Chosen& chosen) {
       "move_mib_per_second: 1 to 1000000. The most MiB of rows that a node fetches and sends for moving shards. "
       "It also applies to a change in progress (64).\n"
       "names_in_metrics: on or off. Whether metrics name queues and consumer groups where clients must log in (off).\n"
-      "step_aside: on or off. Whether a sick node hands over its work, or is only reported (on).\n"
-      "strict_access: on or off. Whether roles need a grant for the files of others, for / and for wallets (off).");
+      "step_aside: on or off. Whether a sick node hands over its work, or is only reported (on).");
   when_chosen(*settings, chosen, [options] { return run_settings(*options); });
 }
 

@@ -87,8 +87,6 @@ void print_first_node(const NodeConfig& node, const std::string& token) {
   print_line(fmt::format("It asks for this token:\n  {}\n", token));
   print_hints({{http_url(node), "opens the console"},
                {"asterism status" + data_argument(folder), "shows the nodes"},
-               {"asterism settings strict_access on" + data_argument(folder),
-                "is recommended: roles then need grants for others' files and for wallets"},
                {authority_path(folder), "is what clients must trust"},
                {folder + "/ca.key", "lets machines join: keep a copy"}});
 }

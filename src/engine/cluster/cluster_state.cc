@@ -279,7 +279,9 @@ Bytes ClusterState::snapshot() const {
   out.set_next_shard(next_shard_);
   for (NodeId node : removed_) out.add_removed(node.value);
   out.set_level(level_);
-  for (const auto& [name, value] : settings_.list()) {
+  std::map<std::string, std::string> stored = settings_.list();
+  stored.emplace(ClusterSettings::strict_access_name, settings_.strict_access ? "on" : "off");
+  for (const auto& [name, value] : stored) {
     if (!cluster_replay::lists_setting(name, level_)) continue;
     meta::Setting& setting = *out.add_settings();
     setting.set_name(name);

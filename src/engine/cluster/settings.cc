@@ -6,7 +6,7 @@ namespace asterism {
 
 constexpr std::string_view move_rate = "move_mib_per_second", balancing = "balancer";
 constexpr std::string_view clock_tolerance = "clock_tolerance_seconds", stepping_aside = "step_aside";
-constexpr std::string_view metric_names = "names_in_metrics", strictness = "strict_access";
+constexpr std::string_view metric_names = "names_in_metrics";
 constexpr uint32_t most_clock_tolerance_seconds = 86'400;
 
 static Status set_number(std::string_view name, std::string_view value, uint32_t most, uint32_t& to) {
@@ -28,7 +28,7 @@ Status ClusterSettings::set(std::string_view name, std::string_view value) {
   if (name == move_rate) return set_number(name, value, most_move_mib_per_second, move_mib_per_second);
   if (name == clock_tolerance) return set_number(name, value, most_clock_tolerance_seconds, clock_tolerance_seconds);
   if (name == metric_names) return set_switch(name, value, names_in_metrics);
-  if (name == strictness) return set_switch(name, value, strict_access);
+  if (name == strict_access_name) return set_switch(name, value, strict_access);
   if (name == balancing) return set_switch(name, value, balancer);
   if (name == stepping_aside) return set_switch(name, value, step_aside);
   std::string known;
@@ -41,7 +41,6 @@ std::map<std::string, std::string> ClusterSettings::list() const {
           {std::string(clock_tolerance), std::to_string(clock_tolerance_seconds)},
           {std::string(stepping_aside), step_aside ? "on" : "off"},
           {std::string(metric_names), names_in_metrics ? "on" : "off"},
-          {std::string(strictness), strict_access ? "on" : "off"},
           {std::string(balancing), balancer ? "on" : "off"}};
 }
 

@@ -10,6 +10,7 @@
 namespace asterism {
 
 struct ClusterSettings {
+  static constexpr std::string_view strict_access_name = "strict_access";
   static constexpr uint32_t most_move_mib_per_second = 1'000'000;
 
   /// Of rows that each node fetches and sends to catch up with the shards that move to it, at most.
@@ -22,12 +23,12 @@ struct ClusterSettings {
   bool step_aside = true;
   /// Metrics name queues and consumer groups also where clients must log in, although their page needs no login.
   bool names_in_metrics = false;
-  /// With logins, a role needs a grant for the files of others and for wallets.
+  /// A setting of earlier releases, which logs and snapshots have. It counts until AccessState::requires_grants().
   bool strict_access = false;
 
   /// Errors: not_found (no such setting), invalid_argument naming what it may be. Then nothing changes.
   Status set(std::string_view name, std::string_view value);
-  /// All of them as set() takes them.
+  /// All of them as set() takes them, but for strict_access.
   std::map<std::string, std::string> list() const;
 
   bool operator==(const ClusterSettings&) const = default;

@@ -140,6 +140,16 @@ Status apply_to(Grants& grants, const access::AccessCommand::ChangeGrants& chang
   return {};
 }
 
+void apply_to(std::map<std::string, Role, std::less<>>& roles, Grants& everyone,
+              const access::AccessCommand::RequireGrants& change) {
+  for (const auto& [resource, permissions] : AccessState::default_grants_to_everyone())
+    revoke_from(everyone, resource, permissions);
+  for (const access::Role& each : change.roles())
+    if (const auto role = roles.find(each.name()); role != roles.end())
+      for (const auto& [resource, permissions] : from_proto(each.grants()))
+        role->second.grants[resource].add(permissions);
+}
+
 void remove_verifier(Role& role, ScramHash hash) {
   if (role.other_password && role.other_password->hash == hash) role.other_password.reset();
   if (role.password && role.password->hash == hash) role.password = std::exchange(role.other_password, std::nullopt);
@@ -297,6 +307,9 @@ Status AccessState::change(BytesView command) {
     case access::AccessCommand::kForgetAll:
       for (const std::string& resource : parsed.forget_all().resources()) forget_now(resource);
       return {};
+    case access::AccessCommand::kRequireGrants:
+      if (!std::exchange(requires_grants_, true)) apply_to(roles_, everyone_, parsed.require_grants());
+      return {};
     case access::AccessCommand::kFound:
       if (has_superuser()) return fail(ErrorCode::already_exists, "there is a superuser already");
       TRY_STATUS(found_now(from_proto(parsed.found())));
@@ -387,6 +400,7 @@ Bytes AccessState::snapshot() const {
   for (const auto& [name, role] : roles_) to_proto(role, *out.add_roles());
   out.set_guards_chains(!roles_.empty());
   if (everyone_ != default_grants_to_everyone()) to_proto(everyone_, *out.mutable_everyone()->mutable_grants());
+  out.set_requires_grants(requires_grants_);
   tokens_.save(out);
   return out.SerializeAsString();
 }
@@ -399,6 +413,7 @@ Status AccessState::restore(BytesView snapshot) {
   for (const auto& role : in.roles()) roles_.emplace(role.name(), from_proto(role));
   if (!roles_.empty() && !in.guards_chains()) add_all_chain_users(roles_);
   everyone_ = in.has_everyone() ? from_proto(in.everyone().grants()) : default_grants_to_everyone();
+  requires_grants_ = in.requires_grants();
   tokens_.load(in);
   ++version_;
   rights_.clear();
@@ -492,6 +507,17 @@ Bytes AccessState::change_verifiers(const std::string& role, const std::vector<S
   out.set_role(role);
   for (const ScramHash hash : removed) out.add_removed_sha512(hash == ScramHash::sha512);
   for (const PasswordVerifier& verifier : set) to_proto(verifier, *out.add_set());
+  return serialized(command);
+}
+
+Bytes AccessState::require_grants(const std::map<std::string, Grants>& by_role) {
+  access::AccessCommand command;
+  auto& out = *command.mutable_require_grants();
+  for (const auto& [name, grants] : by_role) {
+    access::Role& role = *out.add_roles();
+    role.set_name(name);
+    to_proto(grants, *role.mutable_grants());
+  }
   return serialized(command);
 }
 

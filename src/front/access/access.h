@@ -79,9 +79,12 @@ class AccessState final : public MetadataSection {
   const std::map<std::string, Role, std::less<>>& roles() const { return roles_; }
   /// Null where there is none.
   const Role* role(std::string_view name) const;
-  /// What every role has. They are default_grants_to_everyone() until an operator changes them.
+  /// Whether require_grants() was applied, which the nodes of a cluster with logins propose as soon as it is at
+  /// own_rights_feature_level. Until then roles need no grant for files, wallets, buckets, mining and consumer groups.
+  bool requires_grants() const { return requires_grants_; }
+  /// What every role has.
   const Grants& grants_to_everyone() const { return everyone_; }
-  /// `read` on all consumer groups.
+  /// `read` on all consumer groups, until require_grants(). Snapshots and backups store the difference from it.
   static Grants default_grants_to_everyone();
   /// Of a role that does not exist: none. Kept until the next change, so that asking again costs a lookup.
   RightsPtr rights(std::string_view role) const;
@@ -115,6 +118,8 @@ class AccessState final : public MetadataSection {
   static Bytes forget(const std::string& resource);
   /// The same for several, from own_rights_feature_level on.
   static Bytes forget_all(const std::vector<std::string>& resources);
+  /// Gives these roles their grants, and takes default_grants_to_everyone() away. Only the first one has an effect.
+  static Bytes require_grants(const std::map<std::string, Grants>& by_role);
   /// Creates the role unless a superuser exists that can log in: then already_exists.
   static Bytes found(const Role& role);
 
@@ -131,6 +136,7 @@ class AccessState final : public MetadataSection {
 
   std::map<std::string, Role, std::less<>> roles_;
   Grants everyone_ = default_grants_to_everyone();
+  bool requires_grants_ = false;
   std::function<FeatureLevel()> level_;
   JoinTokens tokens_;
   std::set<std::string, std::less<>> service_resources_;

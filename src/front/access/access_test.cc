@@ -227,6 +227,21 @@ TEST_F(AccessTest, NamesOfResourcesComeBackAsTheyWereWritten) {
     EXPECT_EQ(ResourcePattern::from_path(ResourcePattern::from_text("groups", text).path()).text(), text);
 }
 
+TEST_F(AccessTest, GrantsAreRequiredOnceAndSnapshotsKeepThat) {
+  Role ada;
+  ada.name = "ada";
+  ASSERT_EQ(apply(AccessState::create(ada)), "");
+  const Grants on_sales{{"files/%2Fsales", {Permission::read}}};
+  EXPECT_EQ(apply(AccessState::require_grants({{"ada", on_sales}, {"nobody", on_sales}})), "");
+  EXPECT_TRUE(allow("ada", Permission::read, "files/%2Fsales"));
+  EXPECT_FALSE(allow("ada", Permission::read, "groups/g"));
+  EXPECT_EQ(apply(AccessState::change_grants("ada", on_sales, {})), "");
+  ASSERT_TRUE(state.restore(state.snapshot()));
+  EXPECT_EQ(apply(AccessState::require_grants({{"ada", on_sales}})), "");
+  EXPECT_TRUE(state.requires_grants());
+  EXPECT_FALSE(allow("ada", Permission::read, "files/%2Fsales")) << "a slower node must not undo a revocation";
+}
+
 TEST_F(AccessTest, EveryoneJoinsGroupsUntilThatIsRevoked) {
   make("ada");
   const Bytes untouched = state.snapshot();

@@ -5,7 +5,7 @@
 
 namespace asterism {
 
-inline constexpr std::string_view group_resources = "groups";
+inline constexpr std::string_view group_resources = "groups", file_resources = "files";
 /// In CQL and in `asterism user`, the name that stands for every role.
 inline constexpr std::string_view everyone_name = "*";
 

@@ -54,8 +54,8 @@ struct ServiceContext {
 
   /// Whether metrics may have the names of what users have created: their page needs no login.
   bool names_in_metrics() const { return logins == nullptr || member.cluster.settings().names_in_metrics; }
-  /// Whether roles need a grant for others' files and for wallets.
-  bool has_strict_access() const { return member.cluster.settings().strict_access; }
+  /// Whether roles need a grant for others' files and for wallets. False only until an upgrade has ended.
+  bool has_strict_access() const { return access.requires_grants() || member.cluster.settings().strict_access; }
 
   // Short names for parts of the member.
   const NodeId self = member.options.self;
@@ -102,6 +102,20 @@ struct ScalingHint {
   std::string_view advice{};  // an imperative
 };
 
+/// Files that something stored reads or writes as a role.
+struct FileUse {
+  std::string role;
+  std::string path;        // and all below it
+  bool is_prefix = false;  // of paths
+
+  /// A pattern with wildcards needs the directory in which they begin. Everybody may list the root.
+  static FileUse of_pattern(std::string role, std::string_view pattern) {
+    const size_t wildcard = pattern.find_first_of("*?[{"), directory = pattern.rfind('/', wildcard);
+    if (wildcard == pattern.npos) return {std::move(role), std::string(pattern)};
+    return {std::move(role), std::string(pattern.substr(0, directory == 0 ? wildcard : directory)), directory == 0};
+  }
+};
+
 /// Made before the metadata log is replayed: its constructor registers section and groups.
 class Service {
  public:
@@ -124,6 +138,8 @@ class Service {
   /// Data outside its groups that has no copy left, or too few. Reads none of the data. The node fills in the service's
   /// name. Errors: unavailable, timeout.
   virtual Task<Result<std::vector<Problem>>> problems() { co_return std::vector<Problem>(); }
+  /// The upgrade grants these, so that they go on when roles need grants. Errors: unavailable, timeout.
+  virtual Task<Result<std::vector<FileUse>>> file_uses(Instant /*deadline*/) { co_return std::vector<FileUse>(); }
   /// Metrics of the whole cluster, for which other nodes are asked. Errors: unavailable, timeout.
   virtual Task<Status> report_cluster(MetricsPage&, Instant /*deadline*/) { co_return Status(); }
   /// For operators, by the scopes of its groups: "topic orders".

@@ -13,11 +13,10 @@
 #include "engine/ports/network.h"
 #include "engine/runtime/task.h"
 #include "front/access/access.h"
+#include "front/access/resource_pattern.h"
 #include "services/files/names.h"
 
 namespace asterism {
-
-inline constexpr std::string_view file_resources = "files";
 
 /// The user of an operation. Authentication is left to the protocol.
 struct FileUser {
@@ -33,7 +32,7 @@ struct FileUser {
     std::string writer{};
     uint64_t epoch = 0;
   } fence{};
-  /// The role that has logged in, whose grants count with `strict_access`.
+  /// The role that has logged in, whose grants count.
   std::optional<Principal> login{};
   /// Of the client, for the audit log. Without a host the node itself acts, and nothing is recorded.
   Address from{};

@@ -54,6 +54,14 @@ Status Caller::check_rewrite(std::string_view method) const {
               chain, user->role());
 }
 
+Status Caller::check_change(std::string_view method) const {
+  if (!user || !context->access.requires_grants() ||
+      user->may(Permission::write, named_resource(chain_resources, chain)))
+    return {};
+  return fail(ErrorCode::unauthorized, "{} needs the permission MODIFY ON CHAIN {}, which {} does not have", method,
+              chain, user->role());
+}
+
 Status Caller::check_wallet(Permission permission, std::string_view wallet) const {
   if (!user || !context->has_strict_access() || user->may(permission, named_resource(wallet_resources, wallet)))
     return {};

@@ -34,7 +34,9 @@ struct Caller {
   Status count_request() const;
   /// For a method that rewrites the chain. Errors: unauthorized.
   Status check_rewrite(std::string_view method) const;
-  /// With `strict_access` a role needs the permission on the wallet. Errors: unauthorized.
+  /// For a method that mines, or sends or signs a transaction. Errors: unauthorized.
+  Status check_change(std::string_view method) const;
+  /// Errors: unauthorized.
   Status check_wallet(Permission permission, std::string_view wallet) const;
   /// Records a call in the audit log. Its parameters are left out: the URL of a fork often holds a key.
   AuditedAct audit(std::string_view method, std::optional<std::string_view> wallet = {}) const;

@@ -61,6 +61,13 @@ class ApplicationService final : public Service, public UserPrograms {
     if (objects_.count() > objects::Store::root_groups) held.counts.push_back({"groups", objects_.count()});
     co_return held;
   }
+  /// An application's code may name any file.
+  Task<Result<std::vector<FileUse>>> file_uses(Instant deadline) override {
+    CO_TRY(const RecordList listed, co_await registry_.ask(query::List{}, deadline));
+    std::vector<FileUse> uses;
+    for (const Record& record : listed.records) uses.push_back({record.user, "/"});
+    co_return uses;
+  }
   Task<Result<std::vector<Problem>>> problems() override { co_return co_await objects_.problems(); }
   Task<std::vector<std::string>> failing(Instant deadline) override {
     std::vector<std::string> found;

@@ -37,7 +37,13 @@ uint32_t withheld_at(const FileUser& user, std::string_view path) {
 
 uint32_t withheld_in(const FileUser& user, const files::proto::Step& step) {
   uint32_t withheld = withheld_at(user, step.path());
-  if (step.has_rename()) withheld |= withheld_at(user, step.rename().to());
+  if (step.has_rename()) {
+    // The end of a move that lies in the user's own directory, such as in its trash, needs no grant.
+    const std::string home = fmt::format("/user/{}/", user.name);
+    const uint32_t at_target = withheld_at(user, step.rename().to());
+    if (step.path().starts_with(home)) withheld = at_target;
+    if (!step.rename().to().starts_with(home)) withheld |= at_target;
+  }
   if (step.has_link()) withheld |= withheld_at(user, step.link().to());
   for (const std::string& source : step.concatenate().sources()) withheld |= withheld_at(user, source);
   return withheld;

@@ -1,5 +1,6 @@
 #include "services/files/s3/access.h"
 
+#include "front/access/chosen_secret.h"
 #include "services/files/minio/named_policies.h"
 #include "services/files/object_attributes.h"
 #include "services/files/s3/ownership.h"
@@ -70,6 +71,13 @@ bool is_owner(const Call& call, const Bucket& bucket) {
   return call.requester.administrator || (!call.signer.name.empty() && call.requester.name == bucket.entry.owner);
 }
 
+/// As at MinIO, a user of `mc admin user add` has no rights from having created a bucket.
+bool owns_without_rights(const Call& call, const Bucket& bucket) {
+  if (call.requester.administrator || !is_owner(call, bucket) || !call.context.access.requires_grants()) return false;
+  const Role* role = call.context.access.role(call.requester.name);
+  return role != nullptr && chosen_secret_of(*role) && !has_grant_on_bucket(call.requester, bucket.name);
+}
+
 std::unexpected<Fault> denied_by_policy() { return access_denied("The bucket's policy denies this."); }
 
 struct Verdict {
@@ -110,12 +118,14 @@ bool may_list_by_policy(const Call& call, const Bucket& bucket, std::string_view
 Checked<FileUser> user_for(const Call& call, const Bucket& bucket, std::string_view action, Effect effect) {
   if (call.requester.administrator) return call.requester;
   if (effect == Effect::allow) return owner_of(call.context, bucket);
+  if (owns_without_rights(call, bucket)) return access_denied("No policy of the user allows this.");
   const bool reads = action == "GetObject" || action == "ListBucket" || action == "GetBucketLocation";
   const bool has_public_acl = bucket.attributes.contains(object_attribute::is_public);
   const bool ignores_bucket_acl = has_public_acl && ignores_public_acls(bucket.attributes);
   if (call.signer.name.empty() && (!reads || !has_public_acl || ignores_bucket_acl)) return access_denied();
   FileUser user = call.requester;
-  // A public ACL is kept in what the mode allows others.
+  // A public ACL is kept in what the mode allows others. A role needs no grant for what anybody may read.
+  if (reads && has_public_acl) user.login.reset();
   user.lacks_rights_of_others = ignores_bucket_acl || PublicBlock::of(bucket.attributes).ignores_acls;
   return user;
 }
@@ -134,6 +144,12 @@ Task<Checked<bool>> honours_public_acl(Call& call, const Bucket& bucket, std::st
 }
 
 }  // namespace
+
+bool has_grant_on_bucket(const FileUser& user, std::string_view name) {
+  return user.login && any_of_path(fmt::format("{}/{}", buckets_path, name), [&](std::string_view path) {
+           return user.login->may(Permission::write, named_resource(file_resources, path.empty() ? "/" : path));
+         });
+}
 
 policy::Policy::RoleExists known_principals(const ServiceContext& context) {
   return [&context](std::string_view name, Effect effect) {
@@ -187,9 +203,11 @@ Done authorize_also(const Call& call, Act act, bool is_for_owner) {
   const Pairs no_tags;
   const Effect effect = decide(call, call.bucket, rules, act, act.action.starts_with("PutObject") ? &no_tags : nullptr);
   if (effect == Effect::deny) return denied_by_policy();
-  if (effect == Effect::allow || is_owner(call, call.bucket)) return {};
+  if (effect == Effect::allow) return {};
+  const bool is_without_rights = owns_without_rights(call, call.bucket);
+  if (is_owner(call, call.bucket) && !is_without_rights) return {};
   const bool has_own_rights = !call.signer.name.empty() && call.user.name == call.requester.name;
-  if (has_own_rights && !is_for_owner) return {};
+  if (has_own_rights && !is_for_owner && !is_without_rights) return {};
   return access_denied(fmt::format("The request needs s3:{} too.", act.action));
 }
 
@@ -202,7 +220,9 @@ bool is_listed_by_named_policy(const Call& call, const std::string& name) {
 }
 
 bool may_create_bucket(const Call& call, const std::string& name) {
-  if (call.requester.administrator || !minio::has_named_policy(call.context.access, call.requester.groups)) return true;
+  const AccessState& access = call.context.access;
+  if (call.requester.administrator || has_grant_on_bucket(call.requester, name)) return true;
+  if (!minio::has_named_policy(access, call.requester.groups)) return !call.has_logins() || !access.requires_grants();
   const Bucket bucket{.name = name, .path = fmt::format("{}/{}", buckets_path, name)};
   return decide(call, bucket, policy::Policy(), {.action = "CreateBucket"}, nullptr) == Effect::allow;
 }

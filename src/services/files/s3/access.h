@@ -26,6 +26,8 @@ Task<Checked<OpenObject>> open_to_read(Call& call, const Bucket& bucket, std::st
 bool is_listed_by_named_policy(const Call& call, const std::string& name);
 /// A requester with named policies may create only the buckets that these policies allow.
 bool may_create_bucket(const Call& call, const std::string& name);
+/// Whether its role has MODIFY on the bucket's directory.
+bool has_grant_on_bucket(const FileUser& user, std::string_view name);
 /// Whether the object has the ACL public-read, and no other protocol has taken the right from others since.
 bool is_public_object(const OpenObject& object);
 Checked<policy::Policy> policy_of(const Bucket& bucket);

@@ -489,7 +489,9 @@ Task<Response> create_bucket(Call& call) {
   if (!is_bucket_name(name))
     co_return fault(400, "InvalidBucketName",
                     "A bucket's name has 3 to 63 lower-case letters, digits, dots and hyphens.");
-  if (!may_create_bucket(call, name)) co_return access_denied("No policy of the user allows s3:CreateBucket.");
+  if (!may_create_bucket(call, name))
+    co_return access_denied(fmt::format("This needs MODIFY on the file {}/{}, or a policy that allows s3:CreateBucket.",
+                                        buckets_path, name));
   CO_TRY(const bool is_public, is_public_acl(call.bucket, call.request.header("x-amz-acl")));
   CO_TRY(const std::optional<Ownership> ownership, co_await wanted_ownership(call, is_public));
   CO_TRY(const Bytes text, co_await receive_text(call, configuration_bytes_max));

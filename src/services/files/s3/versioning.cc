@@ -145,6 +145,9 @@ Task<Response> change_lock_configuration(Call& call) {
 
 Task<Response> put_lock_configuration(Call& call) {
   AuditedAct act = call.audit("SET OBJECT LOCK OF BUCKET");
+  // Any role can create a directory that is a bucket, and nobody could free the disk that its locks take.
+  if (!(call.bucket.flat && call.bucket.flat->has_locks()) && !may_create_bucket(call, call.bucket.name))
+    co_return recorded(act, Response(access_denied("Turning locks on needs the right to create the bucket.")));
   co_return recorded(act, co_await change_lock_configuration(call));
 }
 

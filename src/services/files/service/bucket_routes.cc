@@ -3,6 +3,7 @@
 #include <boost/json.hpp>
 
 #include "front/service/json_router.h"
+#include "services/files/s3/access.h"
 #include "services/files/s3/signer.h"
 
 namespace asterism {
@@ -19,6 +20,8 @@ Task<Result<json::object>> make_bucket(ServiceContext& context, s3::Server& serv
                    "a bucket's name has 3 to 63 lower-case letters, digits, dots and hyphens");
   FileUser user = call.sender ? FileUser::of(*call.sender) : administrator;
   if (!call.sender && !call.text("owner").empty()) user.name = call.text("owner");
+  if (!user.administrator && context.access.requires_grants() && !s3::has_grant_on_bucket(user, name))
+    co_return fail(ErrorCode::unauthorized, "{} needs MODIFY on the file {}/{}", user.name, s3::buckets_path, name);
   if (call.flag("flat")) {
     if (!directory.empty()) co_return fail(ErrorCode::invalid_argument, "a flat bucket has no directory of files");
     const Status made = co_await store.make_flat_bucket(std::move(user), name);

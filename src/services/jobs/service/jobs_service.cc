@@ -1,5 +1,6 @@
 #include "services/jobs/service/jobs_service.h"
 
+#include "engine/base/parse_proto.h"
 #include "services/jobs/coordinator.h"
 #include "services/jobs/records/defects.h"
 #include "services/jobs/runner.h"
@@ -11,6 +12,18 @@
 
 namespace asterism::jobs {
 namespace {
+
+void add_file_uses(const std::string& role, const Spec& spec, std::vector<FileUse>& uses) {
+  for (const Place& input : spec.inputs)
+    if (input.kind == Place::Kind::files) uses.push_back(FileUse::of_pattern(role, input.name));
+  for (const ShippedFile& file : spec.files)
+    if (!file.stored.empty()) uses.push_back({role, file.stored});
+  if (spec.output.kind != Place::Kind::files) return;
+  const std::string& output = spec.output.name;
+  uses.push_back({role, output});
+  // A job stages its result beside the output.
+  uses.push_back({role, output.substr(0, output.rfind('/')) + "/_temporary-job-", true});
+}
 
 class JobsService final : public Service {
  public:
@@ -27,6 +40,23 @@ class JobsService final : public Service {
     }
     const auto running = static_cast<uint64_t>(std::ranges::count(jobs, proto::Job::RUNNING, &proto::Job::state));
     co_return Holdings{.counts = {{"running_jobs", running}, {"ended_jobs", jobs.size() - running}}};
+  }
+  Task<Result<std::vector<FileUse>>> file_uses(Instant) override {
+    std::vector<FileUse> uses;
+    if (!group_.exists()) co_return uses;
+    CO_TRY(const auto schedules, co_await group_.schedules());
+    for (const proto::Schedule& schedule : schedules) {
+      if (schedule.stopped()) continue;
+      CO_TRY(const Bytes stored, co_await group_.ask(JobGroup::Question::whole_schedule, schedule.id()));
+      proto::Change whole;
+      CO_TRY_STATUS(parse_into(stored, whole));
+      for (const proto::Submission& step : whole.steps()) {
+        const auto& arguments = step.job().arguments();
+        if (const Result<Spec> spec = parse_spec({arguments.begin(), arguments.end()}, schedule.owner()))
+          add_file_uses(schedule.user(), *spec, uses);
+      }
+    }
+    co_return uses;
   }
   std::vector<ServiceRoute> routes() override { return routes_.routes(); }
   ServiceBackup* backup() override { return &backup_; }

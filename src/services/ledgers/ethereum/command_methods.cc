@@ -233,6 +233,12 @@ const CommandMethod* find_command_method(std::string_view name) {
   return found == development_methods.end() ? nullptr : &found->second;
 }
 
+bool changes_chain(std::string_view method) {
+  if (method.ends_with("Filter")) return false;  // the chain's group keeps the filters of readers
+  return find_command_method(method) != nullptr || method.starts_with("eth_send") || method.starts_with("eth_sign") ||
+         method == "personal_sign";
+}
+
 bool rewrites_chain(std::string_view method, const json::value& parameters) {
   if (method == "asterism_setNetworkActive" || method == "eth_sendUnsignedTransaction" ||
       method == "asterism_importBlock")

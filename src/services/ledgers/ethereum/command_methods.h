@@ -20,6 +20,8 @@ const CommandMethod* find_command_method(std::string_view name);
 
 /// Whether the call can undo blocks, or changes state, clock or mining other than by a transaction or a plain block.
 bool rewrites_chain(std::string_view method, const json::value& parameters);
+/// Whether it adds to the chain, or uses the keys of its accounts.
+bool changes_chain(std::string_view method);
 
 /// Where a call of hardhat_reset wants the chain to begin, if not with nothing.
 struct WantedFork {

@@ -89,7 +89,11 @@ Task<Bytes> ServedChain::call_as(const Caller& caller, std::string method, json:
   // A batch or a WebSocket may outlast its login.
   if (const Status logged_in = caller.check_login(); !logged_in)
     co_return encode_error({.code = RpcError::refused, .message = logged_in.error().message});
-  if (!rewrites_chain(method, parameters)) co_return co_await call(std::move(method), std::move(parameters));
+  if (!rewrites_chain(method, parameters)) {
+    if (const Status allowed = caller.user && changes_chain(method) ? caller.check_change(method) : Status(); !allowed)
+      co_return encode_error({.code = RpcError::refused, .message = allowed.error().message});
+    co_return co_await call(std::move(method), std::move(parameters));
+  }
   AuditedAct act = caller.audit(method);
   if (const Status allowed = caller.check_rewrite(method); !allowed)
     co_return encode_error({.code = RpcError::refused, .message = act.end(allowed).error().message});

@@ -64,6 +64,16 @@ class StreamsService final : public Service, public UserPrograms {
     co_return Holdings{.counts = {{"views", views}, {"other_relations", schema.by_name.size() - views}}};
   }
 
+  Task<Result<std::vector<FileUse>>> file_uses(Instant) override {
+    std::vector<FileUse> uses;
+    for (const auto& [id, entry] : flows_.catalog.schema()->entries) {
+      const proto::Definition& stored = entry->definition;
+      for (const std::string& path : {stored.source().path(), stored.sink().directory(), stored.sink().iceberg()})
+        if (!path.empty()) uses.push_back(FileUse::of_pattern(entry->relation->owner, path));
+    }
+    co_return uses;
+  }
+
   Task<Status> report_cluster(MetricsPage& page, Instant) override {
     const Requester anyone{.role = std::nullopt, .notify = [](const SqlError&) {}};
     const auto statuses = co_await database_.statuses(anyone);

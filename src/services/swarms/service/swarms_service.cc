@@ -34,6 +34,12 @@ class SwarmService final : public Service {
     CO_TRY_STATUS(co_await catalog_.refresh(deadline));
     co_return Holdings{.counts = {{"torrents", catalog_.view().torrents.size()}}};
   }
+  Task<Result<std::vector<FileUse>>> file_uses(Instant deadline) override {
+    CO_TRY_STATUS(co_await catalog_.refresh(deadline));
+    std::vector<FileUse> uses;
+    for (const auto& [id, torrent] : catalog_.view().torrents) uses.push_back({torrent.owner, torrent.folder});
+    co_return uses;
+  }
   Task<std::vector<std::string>> verify(Instant deadline) override { return catalog_.group().verify(deadline); }
   std::map<std::string, std::string> scope_names() const override { return {{catalog_scope, "the list of torrents"}}; }
 

@@ -21,6 +21,12 @@ constexpr size_t connections_max = 256;
 constexpr std::string_view rewriting_methods[] = {"invalidateblock",  "reconsiderblock", "submitblock",   "setmocktime",
                                                   "setnetworkactive", "addnode",         "disconnectnode"};
 
+/// A wallet's payments go by the permissions on the wallet.
+bool changes_chain(std::string_view method) {
+  return method.starts_with("generate") || method == "sendrawtransaction" || method == "prioritisetransaction" ||
+         method == "submitheader";
+}
+
 int status_of(Code code) { return code == Code::request ? 400 : code == Code::method ? 404 : 500; }
 
 object error_json(const RpcError& error) {
@@ -181,6 +187,8 @@ Task<Json> Server::answer_one(Json& request, const std::optional<std::string>& w
 }
 
 Task<Outcome<Json>> Server::run_as(const ledgers::Caller& caller, std::string_view name, Json params, Call call) {
+  if (const Status allowed = changes_chain(name) ? caller.check_change(name) : Status(); !allowed)
+    co_return refuse(Code::misc, "{}", allowed.error().message);
   if (std::ranges::count(rewriting_methods, name) == 0)
     co_return co_await methods_.run(name, std::move(params), std::move(call), caller);
   AuditedAct act = caller.audit(name);

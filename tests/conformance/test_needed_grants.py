@@ -1,10 +1,12 @@
-"""The setting `strict_access` closes the files of others, the root directory and wallets to roles without a grant."""
+"""The files of others, the root directory, new buckets and wallets are closed to roles without a grant."""
 
 import pytest
 import requests
 
-from cluster import Cluster
+from aws import code_of
+from cluster import Cluster, command
 from emergency import must
+from s3 import Endpoint, access_key
 
 PASSWORD = "lovelace-1815"
 
@@ -42,13 +44,11 @@ def may_create(cluster, name, path, **parameters):
 
 
 def test_files(guarded):
-    must(guarded, "settings", "strict_access", "off")
+    user(guarded, "grant", "ada", "modify", "--on", "file /at-the-root")
     for path in "/user/ada/letter", "/user/ada/open/note", "/user/ada/open-not/note", "/at-the-root":
         assert may_create(guarded, "ada", path)
     assert may_create(guarded, "ada", "/user/ada/open/secret", permission=600)
-    assert may_read(guarded, "grace", "/user/ada/letter")
-
-    must(guarded, "settings", "strict_access", "on")
+    assert "roles always need grants" in command("settings", "strict_access", "off", "--data", guarded.data).stderr
     assert not may_read(guarded, "grace", "/user/ada/letter") and not may_read(guarded, "grace", "/at-the-root")
     assert not may_list(guarded, "grace", "/user/ada") and not may_create(guarded, "grace", "/hers")
     assert may_read(guarded, "ada", "/user/ada/letter") and may_read(guarded, "admin", "/user/ada/letter")
@@ -62,8 +62,25 @@ def test_files(guarded):
     user(guarded, "grant", "grace", "modify", "--on", "file /hers")
     assert may_create(guarded, "grace", "/hers")
     assert webhdfs(guarded, "grace", "PUT", "/hers", "RENAME", destination="/other", renameoptions="NONE") == 403
+    assert webhdfs(guarded, "grace", "PUT", "/hers", "RENAME", destination="/user/grace/hers", renameoptions="NONE") == 200
+    assert webhdfs(guarded, "grace", "PUT", "/user/grace/hers", "RENAME", destination="/other", renameoptions="NONE") == 403
+    assert webhdfs(guarded, "grace", "PUT", "/user/grace/hers", "RENAME", destination="/hers", renameoptions="NONE") == 200
     user(guarded, "grant", "grace", "select", "--on", "all files")
     assert may_read(guarded, "grace", "/user/ada/letter")
+
+
+def test_buckets_and_their_locks(guarded):
+    s3 = Endpoint(guarded, key=access_key(guarded, "grace")).boto()
+    Endpoint(guarded, key=access_key(guarded, "admin")).boto().create_bucket(Bucket="first")
+    assert code_of(s3.create_bucket, Bucket="grace-one", ObjectLockEnabledForBucket=True) == "AccessDenied"
+    assert webhdfs(guarded, "grace", "PUT", "/buckets/grace-two", "MKDIRS") == 200
+    s3.put_bucket_versioning(Bucket="grace-two", VersioningConfiguration={"Status": "Enabled"})
+    locks = {"Bucket": "grace-two", "ObjectLockConfiguration": {"ObjectLockEnabled": "Enabled"}}
+    assert code_of(s3.put_object_lock_configuration, **locks) == "AccessDenied"
+    user(guarded, "grant", "grace", "modify", "--on", "file /buckets/grace-*")
+    s3.create_bucket(Bucket="grace-one", ObjectLockEnabledForBucket=True)
+    s3.put_object_lock_configuration(**locks)
+    assert code_of(s3.create_bucket, Bucket="other") == "AccessDenied"
 
 
 def bitcoin(cluster, name, method, *parameters, path="/"):
@@ -76,12 +93,12 @@ def test_wallets(guarded):
         error = bitcoin(guarded, "grace", method, *parameters, **options)["error"]
         return error is not None and "needs the permission" in error["message"]
 
-    must(guarded, "settings", "strict_access", "off")
+    user(guarded, "grant", "ada", "select", "modify", "--on", "wallet till")
     assert bitcoin(guarded, "ada", "createwallet", "till")["error"] is None
-    address = bitcoin(guarded, "grace", "getnewaddress")["result"]
-    bitcoin(guarded, "grace", "generatetoaddress", 101, address)
+    address = bitcoin(guarded, "ada", "getnewaddress")["result"]
+    assert is_refused("generatetoaddress", 101, address)
+    bitcoin(guarded, "admin", "generatetoaddress", 101, address)
 
-    must(guarded, "settings", "strict_access", "on")
     spending = [("sendtoaddress", address, 1), ("listdescriptors", True), ("signmessage", address, "x"), ("getnewaddress",)]
     assert all(is_refused(*call, path=path) for call in [*spending, ("getbalance",)] for path in ("/", "/wallet/till"))
     assert is_refused("unloadwallet", "till") and is_refused("createwallet", "other")
