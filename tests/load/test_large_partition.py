@@ -15,12 +15,14 @@ RECORDS, RECORD_BYTES = 5600, 900_000
 
 
 def read_last(cluster):
+    """Returns the record's offset, and when it came. Closing waits for up to two fetches of 500 ms."""
     consumer = confluent_kafka.Consumer({"bootstrap.servers": bootstrap(cluster), "group.id": "last", "log_level": 2,
                                          "reconnect.backoff.ms": 10, "reconnect.backoff.max.ms": 50})
     consumer.assign([confluent_kafka.TopicPartition("large", 0, RECORDS - 1)])
     message = consumer.poll(20)
+    came = time.monotonic()
     consumer.close()
-    return message.offset()
+    return message.offset(), came
 
 
 def test_it_opens_at_once(tmp_path):
@@ -38,7 +40,8 @@ def test_it_opens_at_once(tmp_path):
             begun = time.monotonic()
             cluster.start(0)
             started = time.monotonic() - begun
-            assert read_last(cluster) == RECORDS - 1
-            took, memory = time.monotonic() - begun, resident_mb(cluster.nodes[0]["pid"])
+            offset, came = read_last(cluster)
+            assert offset == RECORDS - 1
+            took, memory = came - begun, resident_mb(cluster.nodes[0]["pid"])
             print(f"started in {started:.2f} s, the last record after {took:.2f} s, {memory:.0f} MB")
             assert started < 1 and took < 1 and memory < 150
