@@ -24,7 +24,7 @@ Task<Checked<OpenObject>> open_to_read(Call& call, const Bucket& bucket, std::st
 
 /// Whether ListBuckets shows this bucket because of a policy that is attached to the requester.
 bool is_listed_by_named_policy(const Call& call, const std::string& name);
-/// A requester with named policies may create only the buckets that these policies allow.
+/// A role needs has_grant_on_bucket(), or a named policy that allows it.
 bool may_create_bucket(const Call& call, const std::string& name);
 /// Whether its role has MODIFY on the bucket's directory.
 bool has_grant_on_bucket(const FileUser& user, std::string_view name);
